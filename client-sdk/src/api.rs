@@ -4,6 +4,8 @@
 //! |---|---|---|
 //! | authority | `GET /v1/authority` | [`AuthorityInfo`], JSON |
 //! | authority | `POST /v1/enrollments` | postcard `EnrollRequest` -> postcard `Signed<Enrolled>` |
+//! | authority | `GET /v1/authority/encapsulation-key`, `POST /v1/encapsulations` | postcard `Signed<EncapsulationKey>`; `Signed<Encapsulation>` -> 204 |
+//! | authority | `GET /v1/jobs/{job}/tag-keys/{party}` | postcard `Signed<TagKeyShare>` |
 //! | authority | `POST /v1/jobs`, `/v1/jobs/{job}/promises`, `/keys`, `/key-posts`, `/tombstones` | `Message` -> `Message` |
 //! | authority | `POST /v1/jobs/{job}/end` | the aggregator's signed notice of the job's end -> 204 |
 //! | authority | `GET /v1/jobs/{job}/keys/{label}/leaves`, `/chunks/{i}` | raw |

@@ -143,7 +143,12 @@ pub async fn join(
             let authority = meet(store, http, service).await?;
             let signed = enrol(http, &authority, &name, &own, invitation).await?;
             batch = batch.and(keys::forget_earlier(store, &authority.key.name).await?);
-            batch = keys::keep_certificate(batch, &authority.key.name, &signed);
+            batch = batch.and(match role {
+                Invited::Party => {
+                    keys::keep_hybrid_certificate((store, http), &authority, &own, &signed).await?
+                }
+                Invited::Aggregator => keys::keep_certificate(&authority.key.name, &signed),
+            });
             let audit_event =
                 AuditEvent::job("service.joined", format!("authority {}", service.name));
             batch = batch.fact(log_line("", name.as_str(), &audit_event));

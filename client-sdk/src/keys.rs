@@ -5,6 +5,9 @@
 //!
 //! Rotation stores the new keys before the first authority hears of them and forgets the old ones
 //! after the last has confirmed, so it may be interrupted anywhere and asked for again.
+//!
+//! A party sends an [encapsulation](quorate_protocols::round::encapsulation) with each new certificate, and stores the authority's
+//! encapsulation key behind it. Earlier versions cannot read such a record, so they stop instead of spoiling sums with suite 1.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +18,8 @@ use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{AuthorityKey, RosterEntry};
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::rejection::Code;
-use quorate_protocols::wire::{Name, Signed, decode, encode};
+use quorate_protocols::round::encapsulation::{Encapsulation, EncapsulationKey};
+use quorate_protocols::wire::{Name, Signed, decode, decode_first, encode};
 
 use crate::api::{
     AcceptedSubmissions, AggregatorInfo, AuthorityInfo, MAX_JSON_BYTES, ServiceAnswer, from_json,
@@ -230,9 +234,88 @@ pub(crate) fn pin_aggregator(batch: Batch, verify: &VerifyKey) -> Batch {
     batch.put_record(PIN, "aggregator", verify.0.to_vec())
 }
 
-/// The write that keeps an authority's certificate.
-pub(crate) fn keep_certificate(batch: Batch, authority: &Name, signed: &Signed<Enrolled>) -> Batch {
-    batch.put_record(CERTIFICATE, authority.as_str(), encode(signed))
+/// Returns a stored certificate, and the authority's encapsulation key if the pair of keys is in suite 2.
+fn read_certificate(
+    record: &[u8],
+) -> Result<(Signed<Enrolled>, Option<EncapsulationKey>), PartyError> {
+    let (signed, key) = decode_first(record)?;
+    Ok((signed, (!key.is_empty()).then(|| EncapsulationKey(key.to_vec()))))
+}
+
+/// Returns an authority's encapsulation key, or `None` from an earlier version.
+///
+/// # Errors
+/// [`PartyError::Config`] instead of `None`, if the party `was_hybrid` with this authority.
+async fn fetch_encapsulation_key(
+    http: &Transport,
+    authority: &PinnedAuthority,
+    was_hybrid: bool,
+) -> Result<Option<EncapsulationKey>, PartyError> {
+    let peer = format!("authority {}", authority.key.name);
+    let ask = Ask::get(format!("{}/v1/authority/encapsulation-key", authority.url));
+    let answer = match http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
+        Err(CallError::Refused { status: 404, .. }) if was_hybrid => {
+            return Err(PartyError::Config(format!(
+                "{peer} no longer offers hybrid keys, and a party never goes back to X25519 alone; ask its operator to \
+                 upgrade it again"
+            )));
+        }
+        Err(CallError::Refused { status: 404, .. }) => return Ok(None),
+        answer => answer?,
+    };
+    let key = decode::<Signed<EncapsulationKey>>(&answer)
+        .and_then(|signed| signed.verify(&authority.key.verify));
+    Ok(Some(EncapsulationKey::clone(&*key.map_err(|e| CallError::bad_answer(&peer, &e))?)))
+}
+
+/// Sends the encapsulation that belongs to a party's certificate, and returns the write that keeps both.
+pub(crate) async fn keep_hybrid_certificate(
+    (store, http): (&Store, &Transport),
+    authority: &PinnedAuthority,
+    keys: &StoredIdentity,
+    signed: &Signed<Enrolled>,
+) -> Result<Batch, PartyError> {
+    let name = &authority.key.name;
+    let known = store.get_record(CERTIFICATE, name.as_str()).await?;
+    let (known, was_hybrid) = match known.as_deref().map(read_certificate).transpose()? {
+        Some((known, key)) => (Some(known), key.is_some()),
+        None => (None, false),
+    };
+    // Running jobs may use these keys, so their suite stays.
+    if known.as_ref() == Some(signed) {
+        return Ok(Batch::new());
+    }
+    let mut record = encode(signed);
+    if let Some(key) = fetch_encapsulation_key(http, authority, was_hybrid).await? {
+        let own = (&*keys.identity, &signed.peek()?.entry);
+        let body = encode(&Encapsulation::make(own, authority.key.exchange, &key)?);
+        let ask = Ask::post(format!("{}/v1/encapsulations", authority.url), body);
+        http.insist(&format!("authority {name}"), &ask, MAX_CERTIFICATE_BYTES).await?;
+        record.extend(key.0);
+    }
+    Ok(Batch::new().put_record(CERTIFICATE, name.as_str(), record))
+}
+
+/// Moves `keys` to suite 2 with every authority that has an encapsulation of them.
+pub(crate) async fn load_hybrid_keys(
+    store: &Store,
+    name: &Name,
+    keys: &StoredIdentity,
+) -> Result<(), PartyError> {
+    let own = entry(name, keys);
+    for (_, record) in store.list_records(CERTIFICATE, "").await? {
+        let (signed, Some(key)) = read_certificate(&record)? else { continue };
+        let Enrolled { entry, exchange, .. } = signed.peek()?;
+        if entry == own && !keys.identity.is_hybrid_with(&exchange) {
+            Encapsulation::make((&keys.identity, &own), exchange, &key)?;
+        }
+    }
+    Ok(())
+}
+
+/// The write that keeps an authority's certificate of an aggregator.
+pub(crate) fn keep_certificate(authority: &Name, signed: &Signed<Enrolled>) -> Batch {
+    Batch::new().put_record(CERTIFICATE, authority.as_str(), encode(signed))
 }
 
 /// All certificates in a store, those by earlier keys of authorities among them.
@@ -241,7 +324,7 @@ pub(crate) fn keep_certificate(batch: Batch, authority: &Name, signed: &Signed<E
 /// Failures of the store.
 pub(crate) async fn all_certificates(store: &Store) -> Result<Vec<Signed<Enrolled>>, PartyError> {
     let records = store.list_records(CERTIFICATE, "").await?;
-    records.iter().map(|(_, signed)| Ok(decode(signed)?)).collect()
+    records.iter().map(|(_, record)| Ok(read_certificate(record)?.0)).collect()
 }
 
 /// Asks the aggregator who it is, and pins it.
@@ -317,12 +400,17 @@ pub async fn enrol(
     for authority in authorities {
         let id = authority.key.name.as_str();
         let stored = match store.get_record(CERTIFICATE, id).await? {
-            Some(bytes) => Some(decode::<Signed<Enrolled>>(&bytes)?),
+            Some(record) => Some(read_certificate(&record)?),
             None => None,
         };
-        let valid = stored.filter(|signed| certifies(signed, authority, &entry(name, &keys)));
+        let valid = stored.filter(|(signed, _)| certifies(signed, authority, &entry(name, &keys)));
         let signed = match valid {
-            Some(signed) => signed,
+            Some((signed, None)) => signed,
+            Some((signed, Some(_))) => {
+                // An authority that was downgraded would spoil every sum with this party, and name nobody.
+                fetch_encapsulation_key(http, authority, true).await?;
+                signed
+            }
             None => {
                 let signed = match certify(http, name, authority, &keys, None).await {
                     Err(error @ PartyError::NameTaken { .. }) => {
@@ -331,12 +419,14 @@ pub async fn enrol(
                     }
                     done => done?,
                 };
-                store.commit(keep_certificate(Batch::new(), &authority.key.name, &signed)).await?;
+                let kept = keep_hybrid_certificate((store, http), authority, &keys, &signed);
+                store.commit(kept.await?).await?;
                 signed
             }
         };
         certificates.insert(authority.key.name.clone(), signed);
     }
+    load_hybrid_keys(store, name, &keys).await?;
     Ok((keys, certificates))
 }
 
@@ -376,18 +466,17 @@ pub async fn rotate(
         }
     };
     let mut certificates = Certificates::new();
+    let mut batch = StoredIdentity::erase(new.put(Batch::new(), name.as_str()), &slot);
     for authority in authorities {
         let signed = certify(http, name, authority, &new, Some(&old)).await?;
+        batch = batch.and(keep_hybrid_certificate((store, http), authority, &new, &signed).await?);
         certificates.insert(authority.key.name.clone(), signed);
-    }
-    let mut batch = StoredIdentity::erase(new.put(Batch::new(), name.as_str()), &slot);
-    for (authority, signed) in &certificates {
-        batch = keep_certificate(batch, authority, signed);
     }
     let audit_event = AuditEvent::job("key.rotated", format!("epoch {}", new.epoch));
     http.connections().identify(Subject::Party(name.clone()), &new.identity);
     store.commit(batch.renewed().fact(log_line("", name.as_str(), &audit_event))).await?;
     store.scrub().await?;
+    load_hybrid_keys(store, name, &new).await?;
     Ok((new, certificates))
 }
 

@@ -2,24 +2,27 @@
 
 use core::fmt;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use hkdf::Hkdf;
 use hpke::aead::ChaCha20Poly1305 as SealAead;
 use hpke::kdf::HkdfSha256 as SealKdf;
 use hpke::kem::X25519HkdfSha256;
-use hpke::{Deserializable, Kem, OpModeR, OpModeS, Serializable};
+use hpke::{Deserializable, Kem, OpModeR, OpModeS, PskBundle, Serializable};
 use rand_core::CryptoRng;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use x25519_dalek::{PublicKey, StaticSecret};
 use zeroize::Zeroizing;
 
+use crate::kem::{DecapsulationKey, KemSecret};
 use crate::secret::Secret;
 
-/// Key-encapsulation suite 1: X25519. A hybrid post-quantum one gets the next number.
+/// Key-encapsulation suite 1: X25519.
 pub const KEM_X25519: u8 = 1;
+/// Suite 2: X25519 and the secret of an [X-Wing encapsulation](crate::kem).
+const KEM_HYBRID: u8 = 2;
 
 /// An Ed25519 verification key, as on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -63,9 +66,19 @@ impl ExchangeKey {
     /// Anybody can seal: who sent it must be known from elsewhere. `rng` must give fresh randomness.
     #[must_use]
     pub fn seal<R: CryptoRng>(&self, info: &[u8], plain: &[u8], rng: &mut R) -> Option<Vec<u8>> {
+        self.seal_under(None, info, plain, rng)
+    }
+
+    fn seal_under<R: CryptoRng>(
+        &self,
+        psk: Option<&KemSecret>,
+        info: &[u8],
+        plain: &[u8],
+        rng: &mut R,
+    ) -> Option<Vec<u8>> {
         let to = <X25519HkdfSha256 as Kem>::PublicKey::from_bytes(&self.0).ok()?;
         let sealed = hpke::single_shot_seal_with_rng::<SealAead, SealKdf, X25519HkdfSha256>(
-            &OpModeS::Base,
+            &psk.map_or(OpModeS::Base, |psk| OpModeS::Psk(bundle_psk(psk))),
             &to,
             info,
             plain,
@@ -75,6 +88,11 @@ impl ExchangeKey {
         let (key, ciphertext) = sealed.ok()?;
         Some([key.to_bytes().as_slice(), &ciphertext].concat())
     }
+}
+
+fn bundle_psk(psk: &KemSecret) -> PskBundle<'_> {
+    PskBundle::new(psk.expose(), b"quorate/hybrid/1")
+        .unwrap_or_else(|_| unreachable!("neither part is empty"))
 }
 
 impl VerifyKey {
@@ -144,6 +162,9 @@ pub struct Identity {
     /// Secrets agreed with peers: those of one job meet in every round. Each stays where it is when the map grows, so that no
     /// copy is left behind.
     agreed: Mutex<HashMap<ExchangeKey, Arc<Secret<[u8; 32]>>>>,
+    /// The encapsulated secret of each peer in suite 2. Unlike `agreed`, this is no cache.
+    hybrid: Mutex<HashMap<ExchangeKey, Arc<KemSecret>>>,
+    decapsulation: OnceLock<Box<DecapsulationKey>>,
 }
 
 /// Agreed secrets that are kept.
@@ -166,7 +187,8 @@ impl Identity {
         signing.copy_from_slice(a);
         exchange.copy_from_slice(b);
         let (signing, exchange) = (SigningKey::from_bytes(&signing), StaticSecret::from(*exchange));
-        Self { signing, exchange, agreed: Mutex::default() }
+        let (agreed, hybrid) = (Mutex::default(), Mutex::default());
+        Self { signing, exchange, agreed, hybrid, decapsulation: OnceLock::new() }
     }
 
     /// The 64 secret bytes, to be stored where only their owner reads.
@@ -238,12 +260,21 @@ impl Identity {
     /// was not.
     #[must_use]
     pub fn open_sealed(&self, info: &[u8], sealed: &[u8]) -> Option<Secret<Vec<u8>>> {
+        self.open_under(None, info, sealed)
+    }
+
+    fn open_under(
+        &self,
+        psk: Option<&KemSecret>,
+        info: &[u8],
+        sealed: &[u8],
+    ) -> Option<Secret<Vec<u8>>> {
         let (key, ciphertext) = sealed.split_at_checked(32)?;
         let key = <X25519HkdfSha256 as Kem>::EncappedKey::from_bytes(key).ok()?;
         let secret = Zeroizing::new(self.exchange.to_bytes());
         let own = <X25519HkdfSha256 as Kem>::PrivateKey::from_bytes(secret.as_slice()).ok()?;
         hpke::single_shot_open::<SealAead, SealKdf, X25519HkdfSha256>(
-            &OpModeR::Base,
+            &psk.map_or(OpModeR::Base, |psk| OpModeR::Psk(bundle_psk(psk))),
             &own,
             &key,
             info,
@@ -254,7 +285,7 @@ impl Identity {
         .map(Secret::new)
     }
 
-    /// Derives the key shared with `peer`.
+    /// Derives the key shared with `peer`: in suite 2 if the SDK or the authority has set up a hybrid secret with it.
     ///
     /// # Errors
     /// [`ZeroSharedSecret`] when the peer's key is of small order.
@@ -263,10 +294,13 @@ impl Identity {
         peer: &ExchangeKey,
         binding: &KeyBinding<'_>,
     ) -> Result<SharedKey, ZeroSharedSecret> {
-        let secret = self.agree(peer)?;
+        let (secret, hybrid) = (self.agree(peer)?, self.find_hybrid(peer));
+        let mut secrets = Zeroizing::new(Vec::with_capacity(64));
+        secrets.extend_from_slice(secret.expose());
+        secrets.extend(hybrid.iter().flat_map(|hybrid| hybrid.expose()));
         let mut info = Vec::with_capacity(256);
         info.extend_from_slice(b"quorate/shared-key/1");
-        info.push(KEM_X25519);
+        info.push(if hybrid.is_some() { KEM_HYBRID } else { KEM_X25519 });
         for part in [binding.tenant, binding.authority, binding.party] {
             info.extend_from_slice(&(part.len() as u64).to_le_bytes());
             info.extend_from_slice(part.as_bytes());
@@ -275,7 +309,7 @@ impl Identity {
         info.extend_from_slice(&binding.party_key.0);
         info.extend_from_slice(&binding.epoch.to_le_bytes());
         let mut key = Secret::new([0u8; 32]);
-        Hkdf::<Sha256>::new(None, secret.expose())
+        Hkdf::<Sha256>::new(None, &secrets)
             .expand(&info, key.expose_mut())
             .unwrap_or_else(|_| unreachable!("32 bytes is a legal HKDF length"));
         Ok(SharedKey(key))
@@ -302,6 +336,84 @@ impl Identity {
         }
         agreed.insert(*peer, Arc::clone(&secret));
         Ok(secret)
+    }
+}
+
+/// Suite 2. Only Quorate's own crates may use these functions; they can change in any release.
+#[doc(hidden)]
+impl Identity {
+    /// # Security
+    /// A quantum computer finds the X25519 scalar, but only a hash of the Ed25519 seed, so this key stays secret.
+    fn decapsulation_key(&self) -> &DecapsulationKey {
+        let derive = || DecapsulationKey::from_seed(&self.derive_seed("quorate/kem-key/1", &[]));
+        self.decapsulation.get_or_init(|| Box::new(derive()))
+    }
+
+    /// Returns the public key for [`encapsulate`](crate::kem::encapsulate).
+    #[must_use]
+    pub fn encapsulation_key(&self) -> Vec<u8> {
+        self.decapsulation_key().public()
+    }
+
+    /// Returns the secret in a ciphertext, or `None` for a wrong length. A damaged ciphertext yields another secret.
+    #[must_use]
+    pub fn decapsulate(&self, ciphertext: &[u8]) -> Option<KemSecret> {
+        self.decapsulation_key().decapsulate(ciphertext)
+    }
+
+    /// Returns a value that only the holders of both X25519 secrets and of `secret` can compute.
+    ///
+    /// # Errors
+    /// [`ZeroSharedSecret`] when the peer's key is of small order.
+    pub fn confirm_hybrid(
+        &self,
+        peer: &ExchangeKey,
+        secret: &KemSecret,
+    ) -> Result<Secret<[u8; 32]>, ZeroSharedSecret> {
+        let mut proof = Secret::new([0; 32]);
+        Hkdf::<Sha256>::new(Some(secret.expose()), self.agree(peer)?.expose())
+            .expand(b"quorate/encapsulation-proof/1", proof.expose_mut())
+            .unwrap_or_else(|_| unreachable!("32 bytes is a legal HKDF length"));
+        Ok(proof)
+    }
+
+    /// Mixes `secret` into all further keys with `peer`. The first secret of a peer stays.
+    pub fn add_hybrid(&self, peer: &ExchangeKey, secret: KemSecret) {
+        let mut hybrid = self.hybrid.lock().unwrap_or_else(PoisonError::into_inner);
+        hybrid.entry(*peer).or_insert_with(|| Arc::new(secret));
+    }
+
+    fn find_hybrid(&self, peer: &ExchangeKey) -> Option<Arc<KemSecret>> {
+        self.hybrid.lock().unwrap_or_else(PoisonError::into_inner).get(peer).cloned()
+    }
+
+    /// Returns whether keys with `peer` are in suite 2.
+    #[must_use]
+    pub fn is_hybrid_with(&self, peer: &ExchangeKey) -> bool {
+        self.find_hybrid(peer).is_some()
+    }
+
+    /// As [`ExchangeKey::seal`]. In suite 2 the encapsulated secret is HPKE's pre-shared key (RFC 9180, sections 5.1.2 and 9.1.3).
+    #[must_use]
+    pub fn seal_to<R: CryptoRng>(
+        &self,
+        peer: &ExchangeKey,
+        info: &[u8],
+        plain: &[u8],
+        rng: &mut R,
+    ) -> Option<Vec<u8>> {
+        peer.seal_under(self.find_hybrid(peer).as_deref(), info, plain, rng)
+    }
+
+    /// Opens what `peer` has sealed with [`Identity::seal_to`].
+    #[must_use]
+    pub fn open_from(
+        &self,
+        peer: &ExchangeKey,
+        info: &[u8],
+        sealed: &[u8],
+    ) -> Option<Secret<Vec<u8>>> {
+        self.open_under(self.find_hybrid(peer).as_deref(), info, sealed)
     }
 }
 
@@ -406,6 +518,28 @@ mod tests {
             let key = party.shared_key(&authority.exchange_key(), &other).unwrap();
             assert!(!key.0.ct_eq(&at_party.0), "{other:?}");
         }
+    }
+
+    #[test]
+    fn in_suite_2_the_x25519_secrets_alone_give_no_key_and_open_nothing() {
+        let ([authority, party], [quantum, _]) = (identities(), identities());
+        let (binding, mut rng) = (binding(&authority, &party), ChaCha20Rng::seed_from_u64(2));
+        let KeyBinding { authority_key, party_key, .. } = binding;
+        let (secret, ciphertext) =
+            crate::kem::encapsulate(&authority.encapsulation_key(), &mut rng).unwrap();
+        party.add_hybrid(&authority_key, secret);
+        authority.add_hybrid(&party_key, authority.decapsulate(&ciphertext).unwrap());
+        let key = party.shared_key(&authority_key, &binding).unwrap();
+        let has_key =
+            |keys: &Identity| keys.shared_key(&party_key, &binding).unwrap().0.ct_eq(&key.0);
+        let sealed = party.seal_to(&authority_key, b"info", b"secret", &mut rng).unwrap();
+        let opens = |keys: &Identity| keys.open_from(&party_key, b"info", &sealed).is_some();
+        assert!(has_key(&authority) && opens(&authority));
+        assert!(!has_key(&quantum) && !opens(&quantum));
+        quantum.add_hybrid(&party_key, Secret::new([0; 32]));
+        assert!(!has_key(&quantum) && !opens(&quantum));
+        let classical = authority_key.seal(b"info", b"secret", &mut rng).unwrap();
+        assert!(authority.open_from(&party_key, b"info", &classical).is_none());
     }
 
     #[test]

@@ -13,6 +13,8 @@ pub mod dlog;
 pub mod dp;
 pub mod fe;
 pub mod fixed;
+#[doc(hidden)]
+pub mod kem;
 pub mod keys;
 pub mod masking;
 pub mod merkle;
@@ -23,6 +25,8 @@ pub mod schemes;
 pub mod search;
 pub mod secret;
 pub mod sum;
+#[doc(hidden)]
+pub mod tag;
 pub mod threshold;
 
 #[cfg(any(test, feature = "testkit"))]

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
+from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF, HKDFExpand
@@ -20,6 +21,7 @@ VALUES, BITS = 3, 32
 WORDS = 4 + 1 + VALUES
 ROUND, ATTEMPT, PURPOSE, TYPE, DEADLINE_MS = 0, 0, 3, 5, 1501
 ZERO = bytes(32)
+PRIME = 2**127 - 1
 
 
 def uint(bits: int, value: int) -> bytes:
@@ -100,20 +102,63 @@ class Role:
         wire = encode(len(body), body, signature)
         return Signed(wire, hash_parts("signed/1", domain, body, signature))
 
+    def derive(self, domain: str, message: bytes) -> bytes:
+        info = sha256(prefixed(f"quorate/{domain}"), message)
+        return HKDF(SHA256(), 32, b"quorate/seed/1", info).derive(self.secret)
 
-def derive_pad(party: Role, authority: Role, label: bytes, nonce: bytes) -> bytes:
+
+class XWing:
+    """Implements the receiver of draft-connolly-cfrg-xwing-kem, section 5."""
+
+    def __init__(self, seed: bytes) -> None:
+        expanded = hashlib.shake_256(seed).digest(96)
+        self.lattice = MLKEM768PrivateKey.from_seed_bytes(expanded[:64])
+        self.curve = X25519PrivateKey.from_private_bytes(expanded[64:])
+        self.point = self.curve.public_key().public_bytes_raw()
+        self.key = self.lattice.public_key().public_bytes_raw() + self.point
+
+    def decapsulate(self, ciphertext: bytes) -> bytes:
+        first, point = self.lattice.decapsulate(ciphertext[:1088]), ciphertext[1088:]
+        second = self.curve.exchange(X25519PublicKey.from_public_bytes(point))
+        return hashlib.sha3_256(first + second + point + self.point + b"\\.//^\\").digest()
+
+
+def expand(key: bytes, info: bytes) -> bytes:
+    return HKDFExpand(SHA256(), 32, info).derive(key)
+
+
+def derive_shared_key(party: Role, authority: Role, secrets: bytes) -> bytes:
     names = b"".join(map(prefixed, [TENANT, authority.name, party.name]))
     keys = authority.exchange_key + party.exchange_key
-    info = b"quorate/shared-key/1\1" + names + keys + uint(32, EPOCH)
-    secret = party.exchange.exchange(authority.exchange.public_key())
-    shared = HKDF(SHA256(), 32, None, info).derive(secret)
-    seed = HKDFExpand(SHA256(), 32, b"quorate/pad/1\1" + uint(32, BITS) + label + nonce)
-    cipher = Cipher(algorithms.AES(seed.derive(shared)), modes.CTR(bytes(16)))
+    info = b"quorate/shared-key/1\2" + names + keys + uint(32, EPOCH)
+    return HKDF(SHA256(), 32, None, info).derive(secrets)
+
+
+def derive_pad(shared: bytes, label: bytes, nonce: bytes) -> bytes:
+    seed = expand(shared, b"quorate/pad/1\1" + uint(32, BITS) + label + nonce)
+    cipher = Cipher(algorithms.AES(seed), modes.CTR(bytes(16)))
     return cipher.encryptor().update(bytes(WORDS * BITS // 8))
 
 
+def read_element(data: bytes) -> int:
+    return int.from_bytes(data[:16], "little") % PRIME
+
+
+def compute_tag(key: bytes, label: bytes, vector: bytes, parties: list[str]) -> int:
+    """Returns the polynomial of a vector plus the masks of these parties."""
+
+    def derive(domain: str, party: str) -> int:
+        terms = hash_parts(domain, uint(32, ROUND), label, uint(64, len(vector)), party)
+        return read_element(expand(key, terms))
+
+    point, words, value = derive("tag-point/1", ""), read_words(vector), 0
+    for low, high in reversed(list(zip(words[::2], words[1::2], strict=True))):
+        value = (value + low + 2**32 * high) * point % PRIME
+    return value + sum(derive("tag-mask/1", party) for party in parties)
+
+
 def run_round(given: dict[str, bytes]) -> dict[str, bytes]:
-    """Returns every line that follows from the secrets, the salt, the nonces and the plaintexts."""
+    """Returns every line that follows from the secrets, the random draws and the plaintexts."""
     lines: dict[str, bytes] = {}
 
     def send(
@@ -127,6 +172,20 @@ def run_round(given: dict[str, bytes]) -> dict[str, bytes]:
     authorities = [Role(name, given[f"{name}/secret"]) for name in AUTHORITIES]
     roster = [Role(name, given[f"{name}/secret"]) for name in ROSTER]
 
+    shared: dict[str, list[bytes]] = {name: [] for name in ROSTER}
+    for authority in authorities:
+        name, kem = authority.name, XWing(authority.derive("kem-key/1", b""))
+        send(f"{name}/encapsulation-key", authority, "encapsulation-key/1", len(kem.key), kem.key)
+        for party in roster:
+            line = f"{party.name}/{name}/encapsulation"
+            ciphertext = given[f"{line}/drawn"]
+            agreed = party.exchange.exchange(authority.exchange.public_key())
+            secret = kem.decapsulate(ciphertext)
+            proof = HKDF(SHA256(), 32, secret, b"quorate/encapsulation-proof/1").derive(agreed)
+            body = encode(party.entry, authority.exchange_key, len(ciphertext), ciphertext, proof)
+            send(line, party, "encapsulation/1", body)
+            shared[party.name].append(derive_shared_key(party, authority, agreed + secret))
+
     lines["manifest"] = (
         encode(2, TENANT, TITLE, given["salt"], aggregator.verify_key)
         + encode([authority.entry for authority in authorities])
@@ -139,26 +198,38 @@ def run_round(given: dict[str, bytes]) -> dict[str, bytes]:
     for authority in authorities:
         send(f"{authority.name}/approval", authority, "approval/2", authority.name, job, 0)
 
+    shares = [authority.derive("tag-share/1", job) for authority in authorities]
+    for party in roster:
+        for authority, share, key in zip(authorities, shares, shared[party.name], strict=True):
+            pad = expand(key, b"quorate/tag-share-pad/1" + job)
+            covered = bytes(a ^ b for a, b in zip(share, pad, strict=True))
+            body = encode(job, party.entry, hash_parts("tag-share-hash/1", share), covered)
+            send(f"{party.name}/{authority.name}/share", authority, "tag-key-share/1", body)
+    tag_key = hash_parts("tag-key/1", *shares)
+    key_id = hash_parts("tag-key-id/1", tag_key)
+
     entries = [party.entry for party in roster]
     root = hash_parts("roster/1", tree([hash_parts("roster-entry/1", one) for one in entries]))
     model = hash_parts("sum-model/1", hash_parts("model/1", b"", b""), ZERO)
-    fields = encode(job, ROUND, ATTEMPT, PURPOSE - 1, root, ZERO, model, WORDS, TYPE, ZERO)
+    fields = encode(job, ROUND, ATTEMPT, PURPOSE - 1, root, ZERO, model, WORDS, TYPE, key_id)
     opening = send("open", aggregator, "round-open/2", fields, entries, DEADLINE_MS, [])
     label = lines["label"] = hash_parts(
         "label/2",
         *(TENANT, job, uint(32, EPOCH) * len(authorities)),
         *(uint(32, ROUND), uint(16, ATTEMPT), uint(8, PURPOSE)),
-        *(root, ZERO, model, uint(64, WORDS), uint(16, TYPE), ZERO),
+        *(root, ZERO, model, uint(64, WORDS), uint(16, TYPE), key_id),
     )
 
-    pads, ciphertexts, headers = [], [], []
+    pads, tag_pads, ciphertexts, tags, headers = [], [], [], [], []
     for party in (party for party in roster if party.name in MEMBERS):
         name, nonce = party.name, given[f"{party.name}/nonce"]
-        pads.append([derive_pad(party, authority, label, nonce) for authority in authorities])
-        ciphertexts.append(add([given[f"{name}/plaintext"], *pads[-1]], []))
-        info = sha256(prefixed("quorate/blind/1"), label, nonce)
-        blind = HKDF(SHA256(), 32, b"quorate/seed/1", info).derive(party.secret)
-        upload = lines[f"{name}/upload"] = ciphertexts[-1] + blind
+        plaintext, info = given[f"{name}/plaintext"], b"quorate/tag-pad/1" + label + nonce
+        pads.append([derive_pad(key, label, nonce) for key in shared[name]])
+        tag_pads.append([read_element(expand(key, info)) for key in shared[name]])
+        ciphertexts.append(add([plaintext, *pads[-1]], []))
+        tags.append((compute_tag(tag_key, label, plaintext, [name]) + sum(tag_pads[-1])) % PRIME)
+        blind = party.derive("blind/1", label + nonce)
+        upload = lines[f"{name}/upload"] = ciphertexts[-1] + blind + uint(128, tags[-1])
         body = uint(16, 1) + uint(16, 1) + job + label + name.encode().ljust(64, b"\0")
         body += uint(32, EPOCH) + nonce + uint(64, len(upload)) + hash_chunks(upload) + ZERO
         header = send(f"{name}/header", party, "submit/1", body)
@@ -170,13 +241,18 @@ def run_round(given: dict[str, bytes]) -> dict[str, bytes]:
     y = hash_parts("y/1", lines["y"])
     request = hash_parts("key-request/1", label, freeze, y)
     keys = [add(list(own), []) for own in zip(*pads, strict=True)]
-    for authority, key in zip(authorities, keys, strict=True):
-        name = authority.name
+    key_tags = [sum(own) % PRIME for own in zip(*tag_pads, strict=True)]
+    for authority, words, key_tag in zip(authorities, keys, key_tags, strict=True):
+        name, key = authority.name, words + uint(128, key_tag)
         send(f"{name}/vote", authority, "promise/1", name, job, ROUND, ATTEMPT, label, freeze, y)
         lines[f"{name}/key"] = key
         send(f"{name}/release", authority, "func-key/1", name, label, request, blob(key))
 
     lines["sum"] = add(ciphertexts, keys)
+    tag = (sum(tags) - sum(key_tags)) % PRIME
+    lines["tag"] = uint(128, tag)
+    if tag != compute_tag(tag_key, label, lines["sum"], MEMBERS) % PRIME:
+        sys.exit("the sum does not match its tag")
     result = encode(job, label, ROUND, ATTEMPT, ZERO, freeze, [encode(name) for name in MEMBERS])
     send("result", aggregator, "result/1", result, blob(lines["sum"]))
     return lines
@@ -187,7 +263,9 @@ def main() -> None:
     transcript = {name: bytes.fromhex(digits) for name, digits in pairs}
     inputs = ("secret", "salt", "nonce", "plaintext")
     given = {name: value for name, value in transcript.items() if name.endswith(inputs)}
-    computed = run_round(given)
+    # Each encapsulation has a random ciphertext before its proof and its signature.
+    sent = (name for name in transcript if name.endswith("/encapsulation"))
+    computed = run_round(given | {f"{name}/drawn": transcript[name][-1216:-96] for name in sent})
     for name in (computed | transcript).keys() - given.keys():
         if computed.get(name) != transcript.get(name):
             sys.exit(f"{name} differs; the specification gives {computed.get(name, b'').hex()}")

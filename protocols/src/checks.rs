@@ -41,6 +41,9 @@
 //! | `OneSearch` | R5 |
 //! | `SealedShape` | R6 |
 //! | `SealedPolicy` | R7 |
+//! | `SumTag` | P16 |
+//! | `JobKeyCertified` | P15 |
+//! | `HybridKey` | A16 |
 
 /// A check that the safety of a round rests on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -122,11 +125,17 @@ pub enum Check {
     SealedShape = 37,
     /// A party that requires sealing rejects other jobs over its table.
     SealedPolicy = 38,
+    /// A party uses a sum only if it matches its tag.
+    SumTag = 39,
+    /// Every share of the key for tags is signed by its authority.
+    JobKeyCertified = 40,
+    /// An authority never falls back to suite 1 with a party that has used suite 2.
+    HybridKey = 41,
 }
 
 impl Check {
     /// All checks.
-    pub const ALL: [Self; 38] = [
+    pub const ALL: [Self; 41] = [
         Self::Signature,
         Self::Label,
         Self::Floor,
@@ -165,6 +174,9 @@ impl Check {
         Self::OneSearch,
         Self::SealedShape,
         Self::SealedPolicy,
+        Self::SumTag,
+        Self::JobKeyCertified,
+        Self::HybridKey,
     ];
 }
 

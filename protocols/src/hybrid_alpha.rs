@@ -32,8 +32,8 @@ pub const CARD: SecurityProperties = SecurityProperties {
             learns: "the sums, and what it can deduce from them and its own vector. It sees no other party's vector.",
         },
     ],
-    utility: "Sums are exact. Each party uploads once per round, and dropouts need no extra round. In each round, \
-              every authority sends one promise and one functional key. The scheme determines the key's length.",
+    utility: "Sums are exact, and parties verify them. Each party uploads once per round, and dropouts need no extra \
+              round. In each round, every authority sends one promise and one functional key. The scheme determines the key's length.",
     leakage: "every decrypted sum. Without [privacy], the sums are exact. They reveal each round's model, and the \
               contributors' joint loss, row count and column means. Two rounds that differ by one party reveal its \
               row count and, approximately, its update. With [privacy], the noise is at least the job's sigma, even \

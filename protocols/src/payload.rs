@@ -30,7 +30,7 @@ use crate::checks::{Check, holds};
 /// Words that every party sets to 0.
 pub const CHECK_SLOTS: u64 = 4;
 
-/// Histograms are [trimmed](crate::job::Manifest::trim) by multiples of this many words. It exceeds the length of the blind that
+/// Histograms are [trimmed](crate::job::Manifest::trim) by multiples of this many words. It exceeds the blind and the tag that
 /// can follow a ciphertext, so the length of a submission always shows how much is left out.
 pub const TRIM_WORDS: u64 = 64;
 

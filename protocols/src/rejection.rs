@@ -153,7 +153,8 @@ codes! {
     Expired = "EXPIRED", 410;
     /// The opened sum fails its integrity check or is out of range. The sum is discarded and the job ends.
     ///
-    /// Ask each party to check its own log for values out of range, then create a new job.
+    /// Ask each party to check its own log for values out of range, then create a new job. If a party reports a wrong or
+    /// missing tag, do not use the job's result.
     CheckSlot = "CHECK_SLOT", 422;
     /// A ciphertext or its proof is invalid. The error names the sender.
     ///
@@ -163,9 +164,9 @@ codes! {
     ///
     /// The aggregator asks another holder. Report the named holder to its operator.
     BadShare = "BAD_SHARE", 422;
-    /// A participant sent an invalid contribution to the threshold key.
+    /// A role sent an invalid encapsulation, key share or contribution to the threshold key.
     ///
-    /// The participant is excluded from the job. Report it to its operator.
+    /// Report the role to its operator. A participant of a threshold key is excluded from the job.
     BadKey = "BAD_KEY", 422;
     /// The request would open a query again over a different set, and the difference would reveal individual parties.
     ///

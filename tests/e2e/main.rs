@@ -28,6 +28,7 @@ mod threshold;
 mod threshold_lies;
 mod threshold_noise;
 mod threshold_shares;
+mod totals;
 mod transfers;
 mod trimming;
 mod uploads;

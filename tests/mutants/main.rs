@@ -8,7 +8,7 @@ use std::panic::catch_unwind;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorate_protocols::checks::{Check, disable};
-use quorate_tests::sim::{bound, masked, scenario, sealed, sweep};
+use quorate_tests::sim::{bound, masked, scenario, sealed, sweep, totals};
 
 use model::{Bound, Invariant, search};
 
@@ -73,7 +73,8 @@ fn no_check_can_be_removed_unnoticed() {
     let _switch = take_switch();
     assert_eq!(sweep(0..20, 2).failures.len(), 0, "the simulation fails with all checks on");
     let mut survivors = Vec::new();
-    let attacks = || scenario::SCENARIOS.iter().chain(&bound::CHECKS).chain(&sealed::CHECKS);
+    let lists = [&scenario::SCENARIOS[..], &bound::CHECKS, &sealed::CHECKS, &totals::CHECKS];
+    let attacks = || lists.into_iter().flatten();
     let named = |check: &Check| attacks().any(|(stopped, _)| stopped == check);
     assert!(Check::ALL.iter().all(named), "an attack per check");
     for &(check, attack) in attacks().chain(&masked::CHECKS) {

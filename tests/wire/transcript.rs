@@ -1,13 +1,19 @@
 //! Runs the round of docs/spec/pad.md on the real machines. docs/examples/pad_round.py recomputes the same transcript.
 
 use quorate_crypto::sum::{PadSuite, Ring};
+use quorate_crypto::tag::{TAG_BYTES, Tag};
 use quorate_protocols::machine::{Output, Peer};
-use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenedSumRef};
+use quorate_protocols::round::aggregator::{
+    AggregatorEvent, AggregatorJob, JoinOffer, OpenedSumRef,
+};
 use quorate_protocols::round::authority::{AuthorityEvent, AuthorityWork};
+use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::round::messages::{BlobRef, Message, RoundOpen};
 use quorate_protocols::round::party::{PartyWork, RoundPartyEvent};
+use quorate_protocols::round::totals::{SumCheck, TaggedSum, add_pads, announce_key};
+use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::submission::SubmitExtension;
-use quorate_protocols::wire::{Body, Signed, encode};
+use quorate_protocols::wire::{Body, Signed, decode, encode};
 use quorate_protocols::workload::Workload;
 use quorate_tests::sim::lab::{Lab, LabSize, SumKind, bulk, context, stream};
 use quorate_tests::sim::scenario::size;
@@ -68,6 +74,11 @@ impl RecordedRound {
         let blind =
             keys.identity.derive_seed("quorate/blind/1", &[&label.0[..], &nonce.0].concat());
         upload.extend(blind.expose());
+        let (lab, terms) = (&self.stage.lab, TaggedSum { round: 0, label, len: plaintext.len });
+        let (key, shared) = (lab.tag_key(party), lab.shared_keys(keys));
+        let mut tag = terms.begin_tag(&lab.manifest, (&key, &name), (&shared, nonce));
+        tag.absorb(&plain);
+        upload.extend(tag.finish().to_bytes());
         self.note(&format!("{name}/nonce"), &nonce.0);
         let ciphertext = self.store(&format!("{name}/upload"), upload);
         let extension = SubmitExtension::default();
@@ -109,7 +120,10 @@ impl RecordedRound {
         let name = keys.name.clone();
         self.stage.authorities[authority] = job;
         if let Some(Output::Work(AuthorityWork::Key(work))) = outputs.last() {
-            let key = self.stage.lab.functional_key(authority, work);
+            let lab = &self.stage.lab;
+            let shared = work.shared_keys(&lab.manifest, (&name, &keys.identity)).unwrap();
+            let mut key = lab.functional_key(authority, work);
+            key.extend(add_pads(&work.label, &shared).to_bytes());
             let key = self.store(&format!("{name}/key"), key);
             return self.ask(authority, AuthorityEvent::KeyReady { label: work.label, key });
         }
@@ -130,13 +144,24 @@ impl RecordedRound {
         };
         let load = |blob| self.blobs.iter().find(|bytes| bulk(bytes) == blob).unwrap().clone();
         let keys: Vec<_> = work.keys.iter().map(|(_, blob)| load(*blob)).collect();
-        let unblinded =
-            work.ciphertexts.iter().map(|(_, blob)| load(*blob)[..keys[0].len()].to_vec());
-        let sum = self.stage.lab.open(0, work.label, unblinded.collect(), keys).unwrap();
-        let opened = OpenedSumRef { sum: self.store("sum", sum), state: self.stage.model.hash() };
+        let uploads: Vec<_> = work.ciphertexts.iter().map(|(_, blob)| load(*blob)).collect();
+        let len = keys[0].len() - TAG_BYTES;
+        let words = |all: &[Vec<u8>]| all.iter().map(|one| one[..len].to_vec()).collect();
+        let add_tags = |all: &[Vec<u8>]| -> Tag {
+            all.iter().map(|one| decode::<Tag>(&one[one.len() - TAG_BYTES..]).unwrap()).sum()
+        };
+        let tag = add_tags(&uploads) - add_tags(&keys);
+        let sum = self.stage.lab.open(0, work.label, words(&uploads), words(&keys)).unwrap();
+        let opened =
+            OpenedSumRef { sum: self.store("sum", sum.clone()), state: self.stage.model.hash() };
+        self.note("tag", &tag.to_bytes());
         self.handle(AggregatorEvent::Opened { label: work.label, outcome: Ok(opened) });
         let record = self.aggregator.results()[0].signed().clone();
         self.note_signed("result", &record);
+        let (lab, fields) = (&self.stage.lab, record.peek().unwrap());
+        let mut check = SumCheck::new(&lab.manifest, &lab.tag_key(1), &fields, tag);
+        check.absorb(&sum);
+        check.finish().unwrap();
         self.stage.advance(&record, self.stage.model.clone()).unwrap();
     }
 }
@@ -167,14 +192,30 @@ fn record_round() -> String {
         roles.map(|(name, keys)| format!("{name}/secret {}\n", hex(keys.to_bytes().expose())));
     let mut round = RecordedRound { lines: lines.collect(), stage, aggregator, blobs: Vec::new() };
 
+    for a in 0..2 {
+        let keys = &round.stage.lab.authorities[a];
+        let (authority, key) = (keys.name.clone(), EncapsulationKey::sign(&keys.identity));
+        round.note_signed(&format!("{authority}/encapsulation-key"), &key);
+        for party in 0..3 {
+            let sent = round.stage.lab.encapsulate(party, a);
+            round.note_signed(&format!("bank-{party}/{authority}/encapsulation"), &sent);
+        }
+    }
     round.note("salt", &manifest.salt);
     round.note("manifest", &encode(&manifest));
     round.ask_authorities();
     for party in 0..3 {
-        let keys = &round.stage.lab.parties[party];
+        for (a, share) in round.stage.lab.tag_shares(party).iter().enumerate() {
+            round.note_signed(&format!("bank-{party}/authority-{a}/share"), share);
+        }
+        let (keys, tag_key) = (&round.stage.lab.parties[party], round.stage.lab.tag_key(party));
+        round.stage.parties[party].recall(&announce_key(&tag_key));
         let cx = context(round.stage.now_ms, &keys.identity, &mut rng);
         let join = round.stage.parties[party].join_message(&cx, keys.certificates.clone());
-        round.deliver(Peer::Party(keys.entry.party.clone()), join);
+        let Message::Join(join) = join else { panic!("no join: {join:?}") };
+        let cx = context(round.stage.now_ms, &round.stage.lab.aggregator, &mut rng);
+        let offer = JoinOffer { accepts_salt: true, tag_key: Some(tag_key.id()) };
+        round.aggregator = round.aggregator.clone().join_with_offer(&cx, &join, offer).0;
     }
     let open = round.aggregator.open_round().unwrap().signed().clone();
     round.note_signed("open", &open);

@@ -5,6 +5,7 @@ use std::time::Instant;
 use quorate_crypto::keys::{KeyBinding, SharedKey};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, Nonce, SumContext};
+use quorate_crypto::tag::{TAG_BYTES, Tag};
 use quorate_protocols::machine::Output;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -12,6 +13,7 @@ use quorate_protocols::round::messages::{BlobRef, RoundOpen, SubmitHeader, reply
 use quorate_protocols::round::party::{PartyJob, PartyWork, RoundPartyEvent};
 use quorate_protocols::stored::Record;
 use quorate_protocols::wire::Signed;
+use quorate_protocols::wire::submission::BLIND_BYTES;
 use quorate_protocols::workload::Purpose;
 
 use super::calls::CallReply;
@@ -20,13 +22,14 @@ use super::job::JoinedJob;
 use super::recomputing::HeldVectors;
 use super::records::keep;
 use super::reuse_guard::{NUMBERS, Use};
+use super::totals::UNTAGGED;
 use super::training::{Plaintext, RoundPlaintext, Void};
 use super::{PartyError, PartyEvent};
-use crate::blob::{Blob, BlobReader, WipedBytes};
+use crate::blob::{BRIEF_BYTES, Blob, BlobReader, WipedBytes};
 use crate::store::{Batch, StoreError};
 use crate::vectors::{
     Cover, bulk_ref, can_encrypt_in_place, encrypt_in_place, store_plaintext, submission_to_bulk,
-    sum_context,
+    sum_context, tag_plaintext, working,
 };
 
 /// A party's part in the attempt that is open.
@@ -71,6 +74,9 @@ impl Contributor {
             job.forget_counted(&opening).await?;
             self.open = Some((label, false));
             return Ok(label);
+        }
+        if !job.manifest.is_tagged(&fields) {
+            job.party.tag_keys.check_optional(UNTAGGED)?;
         }
         let rejection = job.apply(RoundPartyEvent::Open(open.clone()), Batch::new()).await?;
         job.forget_counted(&open.peek()?).await?;
@@ -252,7 +258,7 @@ impl Contributor {
         is_extended: bool,
     ) -> Result<Option<BlobReader>, PartyError> {
         let held = self.held.plaintext.take().filter(|(known, _)| known == plaintext);
-        let Some((_, bytes)) = held else { return Ok(None) };
+        let Some((_, mut bytes)) = held else { return Ok(None) };
         // It may not be stored, and a further attempt needs it.
         self.held.plaintext =
             job.manifest.trims_vectors().then(|| (*plaintext, WipedBytes(bytes.0.clone())));
@@ -262,9 +268,18 @@ impl Contributor {
             return Ok(None);
         }
         job.note_counted().await?;
-        let (pads, blind) = ((job.shared_keys()?, nonce), job.blind(label, nonce, is_extended));
+        let mut tag = None;
+        if let Some(mut polynomial) = job.begin_tag(round, (label, nonce), plaintext.len)? {
+            (tag, bytes) = working(bytes.0.len() <= BRIEF_BYTES, move || {
+                polynomial.absorb(&bytes.0);
+                (Some(polynomial.finish()), bytes)
+            })
+            .await?;
+        }
+        let (pads, trailer) =
+            ((job.shared_keys()?, nonce), job.make_trailer((label, nonce), is_extended, tag));
         let output = (job.party.store.blobs(), space.as_str());
-        Ok(Some(encrypt_in_place(scheme, context, pads, bytes, blind, output).await?))
+        Ok(Some(encrypt_in_place(scheme, context, pads, bytes, trailer, output).await?))
     }
 
     /// The ciphertext behind a header: in memory, stored, or made again from the same plaintext, label and nonce.
@@ -365,12 +380,22 @@ impl JoinedJob<'_> {
         Ok(SumContext { shape: self.manifest.trimmed_shape(round, plaintext.len)?, ..context })
     }
 
-    /// Returns the secret that follows a ciphertext. Authorities know the pads and see the hash of what is sent, so the hash must
-    /// not follow from the values.
-    fn blind(&self, label: Label, nonce: Nonce, is_extended: bool) -> Option<Secret<[u8; 32]>> {
-        let identity = &self.party.keys.identity;
-        (is_extended && self.manifest.has_blinds())
-            .then(|| identity.derive_seed("quorate/blind/1", &[&label.0[..], &nonce.0].concat()))
+    /// Returns the blind and the tag that follow a ciphertext. Authorities know the pads and see the hash of what is sent, so the
+    /// hash must not follow from the values.
+    fn make_trailer(
+        &self,
+        (label, nonce): (Label, Nonce),
+        is_extended: bool,
+        tag: Option<Tag>,
+    ) -> Secret<Vec<u8>> {
+        let mut trailer = Secret::new(Vec::with_capacity(BLIND_BYTES + TAG_BYTES));
+        if is_extended && self.manifest.has_blinds() {
+            let terms = [&label.0[..], &nonce.0].concat();
+            let blind = self.party.keys.identity.derive_seed("quorate/blind/1", &terms);
+            trailer.expose_mut().extend(blind.expose());
+        }
+        trailer.expose_mut().extend(tag.into_iter().flat_map(Tag::to_bytes));
+        trailer
     }
 
     async fn encrypt(
@@ -395,12 +420,16 @@ impl JoinedJob<'_> {
         } else {
             Cover::Pads(self.shared_keys()?, nonce)
         };
-        let blind = self.blind(label, nonce, is_extended);
-        Ok(submission_to_bulk(scheme, context, cover, &plain, blind, output).await?)
+        let tag = match self.begin_tag(round, (label, nonce), plaintext.len)? {
+            Some(polynomial) => Some(tag_plaintext(polynomial, &plain).await?),
+            None => None,
+        };
+        let trailer = self.make_trailer((label, nonce), is_extended, tag);
+        Ok(submission_to_bulk(scheme, context, cover, &plain, trailer, output).await?)
     }
 
     /// Keys shared with the authorities, in manifest order.
-    fn shared_keys(&self) -> Result<Vec<SharedKey>, Rejection> {
+    pub(super) fn shared_keys(&self) -> Result<Vec<SharedKey>, Rejection> {
         let me = self.machine.me();
         let shared = self.manifest.authorities.iter().map(|authority| {
             let binding = KeyBinding {

@@ -125,6 +125,7 @@ impl Party {
             return Err(Rejection::new(Code::UnknownParty, why));
         }
         self.inner.sealing.check(manifest)?;
+        self.inner.tag_keys.check(manifest)?;
         self.inner.trusted().minima.check(manifest)
     }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate_crypto::tag::TagKey;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Bug;
 use quorate_protocols::rejection::Rejection;
@@ -30,6 +31,8 @@ pub(super) struct JoinedJob<'a> {
     pub(super) machine: Host<PartyJob>,
     /// The threshold key's posts as last handled.
     pub(super) key: Option<Hex32>,
+    /// The key with which totals are verified, once a run has fetched it.
+    pub(super) tag_key: Option<Arc<TagKey>>,
     /// The table that a job gets whose sums the authorities compare with earlier ones.
     pub(super) given: Option<GivenTable>,
     pub(super) backoff: Backoff,
@@ -53,6 +56,7 @@ impl<'a> JoinedJob<'a> {
             hash,
             manifest: Arc::new(machine.manifest().clone()),
             key: machine.job_key().map(|key| key_mark(&key.keying().transcript())),
+            tag_key: None,
             machine,
             given: GivenTable::load(&party.store, &id).await?,
             id,

@@ -56,6 +56,7 @@ mod run;
 mod sealing;
 mod sums;
 mod tables;
+mod totals;
 mod training;
 mod trusted;
 mod vertical;
@@ -178,6 +179,7 @@ struct PartyCore {
     /// Whether the owner agrees that the only other party learns this one's own figures.
     seen_alone: AtomicBool,
     sealing: sealing::SealingPolicy,
+    tag_keys: totals::TagKeys,
     cosigner: cosigning::PartyCosigner,
     running: ending::RunningJobs,
     /// The job whose package was fetched last, and that package. Joining reads it three times, and it never changes.
@@ -291,7 +293,9 @@ impl PartyCore {
         let certificates = self.certificates_for(manifest)?;
         let join = Join { manifest: manifest.hash(), entry: self.entry.clone(), certificates };
         let join = join.signed(&self.keys.identity).to_wire();
-        let ask = Ask::post(format!("{}/parties", self.job_url(job)), join);
+        let key = self.find_tag_key(job, manifest).await?;
+        let offer = key.map(|key| format!("?tag_key={}", key.id())).unwrap_or_default();
+        let ask = Ask::post(format!("{}/parties{offer}", self.job_url(job)), join);
         let ask = ask.with_header(SALT_HEADER, "1".to_owned());
         match self.http.insist(calls::AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             // The job is over, as the next view will say.
@@ -427,6 +431,7 @@ impl Party {
             extends: AtomicBool::new(true),
             seen_alone: AtomicBool::new(false),
             sealing: sealing::SealingPolicy::default(),
+            tag_keys: totals::TagKeys::default(),
             cosigner: cosigning::PartyCosigner::default(),
             running: ending::RunningJobs::default(),
             last_package: tokio::sync::Mutex::default(),
@@ -589,6 +594,7 @@ impl Party {
             let running = self.inner.running.add(job.into());
             let done = self.inner.or_leave(job, self.inner.cosigning(job, run).await).await;
             drop(running);
+            self.inner.tag_keys.forget(&job);
             if !matches!(&done, Err(PartyError::Call(error)) if error.is_transient()) {
                 self.inner.erase_ended_jobs().await;
             }
@@ -751,6 +757,7 @@ async fn off_thread<T: Send + 'static>(
 async fn fetch_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
     let package = load_package(inner, job).await?;
     inner.sealing.check(&package.manifest)?;
+    inner.tag_keys.check(&package.manifest)?;
     inner.check_values(&package.manifest).await?;
     Ok(package)
 }

@@ -231,8 +231,9 @@ impl JoinedJob<'_> {
 
     /// Sends what [`RoundPartyEvent::Summed`] left, for as long as the others are waited for.
     pub(super) async fn send_summed(&mut self, summed: &Message) -> Result<bool, PartyError> {
-        let ask =
-            Ask::post(format!("{}/parties", self.party.job_url(&self.hash)), summed.to_wire());
+        let tag = self.vouch().map(|tag| format!("?tag={}", hex::encode(tag.to_bytes())));
+        let url = format!("{}/parties{}", self.party.job_url(&self.hash), tag.unwrap_or_default());
+        let ask = Ask::post(url, summed.to_wire());
         match self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             // The attempt is over: a result or the next one will tell.
             Err(error) if error.is(Code::Late) || error.is(Code::WrongState) => Ok(false),

@@ -103,6 +103,7 @@ impl<'a> JobRun<'a> {
         &mut self,
         trainer: Box<dyn LocalTraining>,
     ) -> Result<Finished, PartyError> {
+        self.job.load_tag_key().await?;
         self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
         let memory = self.job.party.memory(&self.job.manifest).await?;
         let mut training = TrainerSlot::new(trainer, memory.clone());

@@ -1,13 +1,17 @@
 //! How a party checks results, receives their sums, and takes the signed model that replaces them once the aggregator has erased them.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::tag::Tag;
+use quorate_protocols::machine::Output;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::{BlobRef, ResultRecord};
-use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
+use quorate_protocols::round::party::{PartyJob, PartyOutput, RoundPartyEvent};
+use quorate_protocols::round::totals::{SumCheck, TAGS_FIRST};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, decode_first, encode};
 use quorate_protocols::workload::Purpose;
 use tokio::sync::watch;
@@ -15,6 +19,7 @@ use tokio::sync::watch;
 use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
 use super::records::{BULK, GARBAGE, RESULT, kept, records, sum_space};
+use super::totals::UNTAGGED;
 use super::{PartyError, PartyEvent, SumResult};
 use crate::api::{
     FinalModel, Hex32, MAX_FINAL_MODEL_BYTES, MAX_VIEW_RESULTS, PartyView, ViewQuery,
@@ -51,6 +56,7 @@ struct Ahead {
     step: RoleStep<PartyJob>,
     model: Arc<ModelState>,
     events: Vec<PartyEvent>,
+    has_warned: bool,
 }
 
 /// The results that a party has accepted, and the model that follows from them.
@@ -61,6 +67,10 @@ pub(super) struct AcceptedResults {
     /// Whether the model is the aggregator's signed one, which closes the job for this party.
     pub(super) has_signed_model: bool,
     arriving: ArrivingSum,
+    /// The tags of the results that are not accepted yet, by round.
+    tags: BTreeMap<u32, Tag>,
+    /// Whether the last total was unverified, so that the owner has had a warning.
+    has_warned: bool,
     /// Hears how many rounds' results are stored.
     pub(super) told: Option<watch::Sender<u32>>,
     pace: Pace,
@@ -74,6 +84,8 @@ impl AcceptedResults {
             stored_model: 0,
             has_signed_model: job.party.store.get_record(SIGNED_MODEL, &job.id).await?.is_some(),
             arriving: ArrivingSum::default(),
+            tags: BTreeMap::new(),
+            has_warned: false,
             told: None,
             pace: Pace::default(),
         };
@@ -122,13 +134,23 @@ impl AcceptedResults {
         let me = job.machine.name();
         let holder = job.manifest.makes_keys().then(|| me.clone());
         let query = ViewQuery { results, open, key: job.key, holder, wait_ms };
-        let ask = Ask::view_with_sum(format!("{}/view", job.party.job_url(&job.hash)), query);
+        let with_tags = if job.tag_key.is_some() { "?tags=true" } else { "" };
+        let url = format!("{}/view{with_tags}", job.party.job_url(&job.hash));
+        let ask = Ask::view_with_sum(url, query);
         let (ask, sent) = (ask.with_chunks(), now_ms());
         self.arriving = ArrivingSum::default();
         let (answer, long_sum) =
             job.party.http.insist_streamed(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await?;
         let bad = |error: &Rejection| CallError::bad_answer(AGGREGATOR, error);
-        let (view, sum) = decode_first::<PartyView>(&answer).map_err(|e| bad(&e))?;
+        let (tags, rest) = match answer.strip_prefix(&[TAGS_FIRST]) {
+            Some(rest) => decode_first::<Vec<Option<Tag>>>(rest).map_err(|e| bad(&e))?,
+            None => (Vec::new(), &answer[..]),
+        };
+        let (view, sum) = decode_first::<PartyView>(rest).map_err(|e| bad(&e))?;
+        for (record, tag) in view.results.iter().zip(tags) {
+            let round = record.peek().map_err(|e| bad(&e))?.round;
+            self.tags.extend(tag.map(|tag| (round, tag)));
+        }
         job.party.check_clock(AGGREGATOR, sent, view.now_ms);
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
@@ -161,6 +183,7 @@ impl AcceptedResults {
             step: RoleStep::empty(PartyJob::clone(&job.machine)),
             model: Arc::clone(&self.model),
             events: Vec::new(),
+            has_warned: self.has_warned,
         };
         let mut held: Option<Signed<ResultRecord>> = None;
         loop {
@@ -207,6 +230,7 @@ impl AcceptedResults {
         }
         job.machine.apply(job.party.recorder(&job.id), step).await?;
         (self.model, self.stored_model) = (ahead.model, stored_model);
+        (self.tags, self.has_warned) = (BTreeMap::new(), ahead.has_warned);
         job.recent.clear();
         if let Some(told) = &self.told {
             told.send_replace(job.machine.next_round());
@@ -250,7 +274,7 @@ impl AcceptedResults {
         }
         let round = fields.round;
         let (members, purpose) = (fields.members.len(), job.manifest.workload.purpose(round));
-        let (mut advanced, mut batch) = (None, Batch::new());
+        let (mut advanced, mut batch, mut warns) = (None, Batch::new(), false);
         let workload = &job.manifest.workload;
         // The newest model follows from the moments and the last sum that changed it.
         let passed_over = purpose == Some(Purpose::Train)
@@ -258,12 +282,27 @@ impl AcceptedResults {
             && !workload.needs_every_sum()
             && workload.model_round(round.saturating_add(1)) != round;
         if !passed_over {
-            let sum = self.fetch_sum(job, round, &fields.sum).await?;
             let (manifest, model) = (&job.manifest, &ahead.model);
-            let step = vectors::advance(manifest, model, round, members, &sum).await;
-            let step = match step {
+            let tag = job.tag_key.as_ref().zip(self.tags.get(&round));
+            let tag = tag.map(|(key, tag)| SumCheck::new(manifest, key, &fields, *tag));
+            let is_unverified = tag.is_none() && manifest.allows_tags();
+            if is_unverified {
+                if job.tag_key.is_some() {
+                    ahead.step.next.check_untagged(&fields)?;
+                }
+                job.party.tag_keys.check_optional(UNTAGGED)?;
+            }
+            (warns, ahead.has_warned) = (is_unverified && !ahead.has_warned, is_unverified);
+            let sum = self.fetch_sum(job, round, &fields.sum).await?;
+            let step = vectors::verify_and_advance(manifest, model, round, members, (&sum, tag));
+            let step = match step.await {
                 Ok(step) => step,
-                Err(error) => return Err(error.into_refusal()?.into()),
+                Err(error) => {
+                    let rejection = error.into_refusal()?;
+                    let refused: [PartyOutput; 1] = [Output::Reject(rejection.clone())];
+                    job.party.recorder(&job.id).log(&refused).await?;
+                    return Err(rejection.into());
+                }
             };
             accepted = job.ahead(PartyJob::clone(&ahead.step.next), event(step.hash))?;
             ahead.model = Arc::clone(&step.state);
@@ -285,6 +324,9 @@ impl AcceptedResults {
             };
             advanced = Some(step);
         }
+        if warns {
+            batch = batch.and(job.log_unverified(round, UNTAGGED));
+        }
         let batch = batch.put_record(RESULT, &job.result_key(round), encode(&record));
         ahead.step = ahead.step.then(accepted.with_rows(batch));
         ahead.events.push(PartyEvent::Result {
@@ -297,6 +339,12 @@ impl AcceptedResults {
             loss: advanced.as_ref().and_then(|step| step.loss),
             state: advanced.as_ref().map(|step| step.hash.into()),
         });
+        if warns {
+            let detail = format!(
+                "this party cannot verify the totals from round {round} on, because {UNTAGGED}; upgrade all roles"
+            );
+            ahead.events.push(PartyEvent::DataNote { detail });
+        }
         let evaluation = advanced.and_then(|step| step.evaluation);
         ahead.events.extend(evaluation.map(PartyEvent::Evaluated));
         Ok(ahead)
@@ -423,8 +471,11 @@ impl AcceptedResults {
             let why = "the signed model does not continue the results that this party has checked";
             return Err(Rejection::new(Code::OutOfOrder, why).into());
         }
+        let erased = "the aggregator has erased the sums of this job";
+        job.party.tag_keys.check_optional(erased)?;
         let (model, next) = (Arc::new(model), step.next.next_round());
-        let mut batch = self.store_model(job, Batch::new(), next, &model).await?;
+        let unverified = job.log_unverified(job.machine.next_round(), erased);
+        let mut batch = self.store_model(job, unverified, next, &model).await?;
         for round in self.stored_model..next {
             batch = job.discard(batch, &job.round_space(round))?;
             batch = job.discard(batch, &sum_space(&job.id, round))?;
@@ -436,7 +487,7 @@ impl AcceptedResults {
         job.machine.apply(job.party.recorder(&job.id), step.urgent()).await?;
         (self.model, self.stored_model, self.has_signed_model) = (model, next, true);
         let detail = "the job has ended and its sums are erased, so this party took the model that the aggregator signed \
-                      instead of recomputing it";
+                      instead of recomputing and verifying it";
         job.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
         job.erase_garbage().await
     }

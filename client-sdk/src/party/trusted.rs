@@ -109,6 +109,7 @@ impl PartyCore {
             authorities.push(keys::meet_authority(&self.store, &self.http, &known.url).await?.0);
         }
         keys::enrol(&self.store, &self.http, &self.name, &authorities).await?;
+        keys::load_hybrid_keys(&self.store, &self.name, &self.keys).await?;
         let certificates = keys::all_certificates(&self.store).await?;
         let next = Trusted::new(authorities, certificates, self.authorities.own.clone())?;
         *self.authorities.now.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);

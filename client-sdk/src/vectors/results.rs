@@ -11,6 +11,7 @@ use quorate_protocols::payload::{
     self, OpenedSum, PayloadError, PayloadKind, PayloadSpec, check_part,
 };
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::totals::SumCheck;
 use quorate_protocols::sealed::read_result;
 use quorate_protocols::workload::Purpose;
 
@@ -54,9 +55,22 @@ pub async fn read_sum(
     members: usize,
     sum: &BlobReader,
 ) -> Result<OpenedSum, EngineError> {
+    verify_and_read(manifest, round, members, (sum, None)).await
+}
+
+async fn verify_and_read(
+    manifest: &Arc<Manifest>,
+    round: u32,
+    members: usize,
+    (sum, tag): (&BlobReader, Option<SumCheck>),
+) -> Result<OpenedSum, EngineError> {
     let bytes = sum.read(0..sum.bulk().info().len).await?;
     let manifest = Arc::clone(manifest);
     working(bytes.len() <= BRIEF_BYTES, move || {
+        if let Some(mut tag) = tag {
+            tag.absorb(&bytes);
+            tag.finish()?;
+        }
         if manifest.is_sealed() {
             return Ok(read_result(&manifest, round, &bytes)?);
         }
@@ -119,16 +133,27 @@ pub async fn advance(
     members: usize,
     sum: &BlobReader,
 ) -> Result<Advanced, EngineError> {
+    verify_and_advance(manifest, state, round, members, (sum, None)).await
+}
+
+/// As [`advance`], and checks the sum against its tag in the same pass.
+pub(crate) async fn verify_and_advance(
+    manifest: &Arc<Manifest>,
+    state: &Arc<ModelState>,
+    round: u32,
+    members: usize,
+    (sum, tag): (&BlobReader, Option<SumCheck>),
+) -> Result<Advanced, EngineError> {
     let spec = manifest.payload(round)?;
     if let PayloadKind::Vector { .. } | PayloadKind::Means { .. } = spec.kind {
-        let rows = check_vector(manifest, &spec, members, sum).await?;
+        let rows = check_vector(manifest, &spec, members, (sum, tag)).await?;
         let state = match spec.kind {
             PayloadKind::Means { .. } => Arc::new(ModelState::after_mean(sum.bulk().info().root)),
             _ => Arc::clone(state),
         };
         return Ok(Advanced { hash: state.hash(), state, rows, loss: None, evaluation: None });
     }
-    let opened = read_sum(manifest, round, members, sum).await?;
+    let opened = verify_and_read(manifest, round, members, (sum, tag)).await?;
     let full = spec.dim().saturating_mul(manifest.ring.word_bytes() as u64);
     if !manifest.is_sealed()
         && sum.bulk().info().len < full - manifest.count_unused_bytes(round, state)
@@ -156,7 +181,7 @@ async fn check_vector(
     manifest: &Arc<Manifest>,
     whole: &PayloadSpec,
     members: usize,
-    sum: &BlobReader,
+    (sum, mut tag): (&BlobReader, Option<SumCheck>),
 ) -> Result<u64, EngineError> {
     let word = manifest.ring.word_bytes();
     let expected = whole.dim();
@@ -173,11 +198,13 @@ async fn check_vector(
     };
     let head = read_coordinates(sum, &(0..whole.head_words()), word).await?;
     let rows = checked(manifest, &part_of(0), members, &head)?.rows;
+    tag.iter_mut().for_each(|tag| tag.absorb(&head));
     for part in parts(whole, word) {
         let bytes = read_coordinates(sum, &part, word).await?;
         let (manifest, one) = (Arc::clone(manifest), part_of(1));
         let spec = part_of(part.end - part.start);
-        working(bytes.len() <= BRIEF_BYTES, move || {
+        tag = working(bytes.len() <= BRIEF_BYTES, move || {
+            tag.iter_mut().for_each(|tag| tag.absorb(&bytes));
             let (behind, max_rows) = ((members as u64, rows), manifest.workload.max_rows());
             // All values have the same bound, so the largest magnitude decides.
             let largest = i64::try_from(find_largest(&bytes, manifest.ring));
@@ -185,16 +212,18 @@ async fn check_vector(
                 check_part(spec, &manifest.code, max_rows, behind, words)
             };
             if largest.is_ok_and(|largest| check(&one, &[largest]).is_ok()) {
-                return Ok(());
+                return Ok(tag);
             }
             let mut words = Vec::new();
             let parsed = from_ring(&bytes, manifest.ring, &mut words).map_err(PayloadError::from);
             parsed
                 .and_then(|()| check(&spec, &words))
+                .map(|()| tag)
                 .map_err(|error| Rejection::new(Code::CheckSlot, error.to_string()))
         })
         .await??;
     }
+    tag.map_or(Ok(()), SumCheck::finish)?;
     Ok(rows)
 }
 

@@ -60,7 +60,7 @@ async fn sum_over(scheme: &'static dyn SumScheme, dim: u64) {
         let keys = || vec![key(party, 0), key(party, 1)];
         let seal = async |blind: Option<u8>| {
             let cover = Cover::Pads(keys(), nonce(party));
-            let blind = blind.map(|byte| Secret::new([byte; 32]));
+            let blind = Secret::new(blind.map(|byte| vec![byte; 32]).unwrap_or_default());
             let output = (blobs, "c");
             let sealed = submission_to_bulk(scheme, context.clone(), cover, &reader, blind, output);
             BlobReader::new(blobs, "c", sealed.await.unwrap())
@@ -461,7 +461,7 @@ async fn a_plaintext_in_memory_gives_the_ciphertext_of_the_stored_one() {
     let (held, reader) = (held.unwrap(), BlobReader::new(blobs, "plain", blob));
     assert!(can_encrypt_in_place(scheme, &context, &held.0));
     let (keys, nonce) = (|| vec![SharedKey::from_bytes([1; 32])], Nonce([2; 16]));
-    let (blind, output) = (|| Some(Secret::new([7; 32])), (blobs, "c"));
+    let (blind, output) = (|| Secret::new(vec![7; 32]), (blobs, "c"));
     let cover = Cover::Pads(keys(), nonce);
     let stored = submission_to_bulk(scheme, context.clone(), cover, &reader, blind(), output);
     let stored = stored.await.unwrap();

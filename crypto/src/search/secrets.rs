@@ -5,6 +5,7 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 
 use crate::fe::keystream::Keystream;
+use crate::kem::KemSecret;
 use crate::keys::{ExchangeKey, Identity, ZeroSharedSecret};
 use crate::merkle::Hash;
 use crate::secret::Secret;
@@ -27,18 +28,19 @@ pub struct RunSecret(Secret<[u8; 32]>);
 crate::assert_secret!(RunSecret);
 
 impl RunSecret {
-    /// Derives the secret of a run from the X25519 secret of two servers. `pair` names their roles.
+    /// Derives the secret of a run from the X25519 secret of two servers and the one that they have encapsulated. `pair` names their roles.
     ///
     /// # Errors
     /// [`ZeroSharedSecret`] if the peer's key is of small order.
     pub fn agree(
         (own, peer): (&Identity, &ExchangeKey),
+        encapsulated: &KemSecret,
         pair: &str,
         run: &Hash,
     ) -> Result<Self, ZeroSharedSecret> {
         let (agreed, mut secret) = (own.agree_once(peer)?, Secret::new([0; 32]));
-        Hkdf::<Sha256>::new(Some(b"quorate/search/1"), agreed.expose())
-            .expand_multi_info(&[&run.0, pair.as_bytes()], secret.expose_mut())
+        Hkdf::<Sha256>::new(Some(encapsulated.expose()), agreed.expose())
+            .expand_multi_info(&[b"quorate/search/2", &run.0, pair.as_bytes()], secret.expose_mut())
             .unwrap_or_else(|_| unreachable!("32 bytes is a legal HKDF length"));
         Ok(Self(secret))
     }

@@ -6,6 +6,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::*;
 use crate::keys::Identity;
 use crate::merkle::Hash;
+use crate::secret::Secret;
 
 const UNIT: i64 = 256;
 const RULE: SplitRule = SplitRule {
@@ -21,9 +22,11 @@ const RULE: SplitRule = SplitRule {
 
 fn seeds() -> [RunSecret; 2] {
     let [own, peer] = [1, 2].map(|byte| Identity::from_bytes(&[byte; 64]));
-    let agree =
-        |pair| RunSecret::agree((&own, &peer.exchange_key()), pair, &Hash([3; 32])).unwrap();
-    ["first", "second"].map(agree)
+    let keys = (&own, &peer.exchange_key());
+    // The seeds differ only in their encapsulated secrets.
+    [4, 5].map(|byte| {
+        RunSecret::agree(keys, &Secret::new([byte; 32]), "pair", &Hash([3; 32])).unwrap()
+    })
 }
 
 /// Returns a node whose sums have any size up to the limit. Some candidates repeat, and some lie at the minimums.

@@ -1021,7 +1021,9 @@ fn exchange(data: &JobData, mut weights: Vec<PartyWeights>, number: u64) -> Batc
     let s = rows.len();
     let products = columns[1..].iter().sum();
     let opened = |receiver: &Identity, kind: &str, from: &Name, to: &Name, sealed: &[u8], n| {
-        open_words(receiver, &seal_info(kind, &label.0, from, to), sealed, n).unwrap()
+        // No keys are hybrid here, so the sender's key does not matter.
+        let keys = (receiver, &receiver.exchange_key());
+        open_words(keys, &seal_info(kind, &label.0, from, to), sealed, n).unwrap()
     };
     let mut score_key = vec![0u64; s];
     let mut product_key = vec![0u64; products];

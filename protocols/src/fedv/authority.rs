@@ -25,6 +25,7 @@ use crate::job::{AcceptanceMinimums, Approval, Manifest, evaluation_key};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
+use crate::round::encapsulation::check_suite;
 use crate::stored::Stored;
 use crate::wire::message::Message;
 use crate::wire::submission::SubmitHeader;
@@ -249,6 +250,7 @@ impl VerticalAuthorityJob {
     /// Checks a frozen batch: V1 and V3 to V5.
     fn check_freeze(
         &self,
+        cx: &Context<'_>,
         directory: &dyn Directory,
         freeze: &Signed<BatchFreeze>,
     ) -> Result<Issued, Rejection> {
@@ -267,6 +269,7 @@ impl VerticalAuthorityJob {
                 )
                 .concerning(entry.party.clone()));
             }
+            check_suite(&self.manifest, (&self.me, cx.identity), directory, entry)?;
         }
         // V5
         let members = check_members(&self.manifest, &epoch, (&open.fields, &label), &freeze)?;
@@ -286,7 +289,7 @@ impl VerticalAuthorityJob {
             )))]);
         }
         let Issued { freeze, epoch, open, label, members, features, .. } =
-            self.check_freeze(directory, freeze)?;
+            self.check_freeze(cx, directory, freeze)?;
         for header in &features {
             if self.stored.get(&header.party).is_some_and(|known| *known != header.hash()) {
                 return Err(Rejection::new(Code::LabelUsed, "other features were used before")
@@ -452,7 +455,8 @@ impl VerticalAuthorityJob {
         let scores = (fields.rows as usize).saturating_mul(spec.outputs());
         let named = if spec.static_features { fields.rows as usize } else { 0 };
         let count = scores.saturating_mul(issued.members.len()).saturating_add(named);
-        let words = open_words(cx.identity, &info, &ask.sealed, count).map_err(blame)?;
+        let words = open_words((cx.identity, &holder.exchange), &info, &ask.sealed, count)
+            .map_err(blame)?;
         let (rows, vectors) = words.split_at_checked(named).unwrap_or_default();
         let rows = batch_rows_of(rows, issued.epoch.rows).map_err(blame)?;
         let pairs = self.pairs(cx, issued)?;

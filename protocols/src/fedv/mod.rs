@@ -690,7 +690,7 @@ pub(crate) fn seal(
 ) -> Result<Vec<u8>, Rejection> {
     let message = Zeroizing::new([&info.0, &to.0, plain].concat());
     let seed = identity.derive_seed("quorate/vertical-seal-randomness/1", &message);
-    seal_with_seed(&seed, to, info, plain)
+    seal_with_seed((identity, &seed), to, info, plain)
 }
 
 /// As [`seal`], with a faster hash of the plaintext. Jobs of trees use it, because they have no released format.
@@ -703,17 +703,18 @@ pub(crate) fn seal_long(
     let digest = Zeroizing::new(hash_long("quorate/vertical-sealed/1", plain).0);
     let message = Zeroizing::new([info.0, to.0, *digest].concat());
     let seed = identity.derive_seed("quorate/vertical-seal-randomness/2", &message);
-    seal_with_seed(&seed, to, info, plain)
+    seal_with_seed((identity, &seed), to, info, plain)
 }
 
 fn seal_with_seed(
-    seed: &Secret<[u8; 32]>,
+    (identity, seed): (&Identity, &Secret<[u8; 32]>),
     to: &ExchangeKey,
     info: &Hash,
     plain: &[u8],
 ) -> Result<Vec<u8>, Rejection> {
     let mut rng = ChaCha20Rng::from_seed(*seed.expose());
-    to.seal(&info.0, plain, &mut rng)
+    identity
+        .seal_to(to, &info.0, plain, &mut rng)
         .ok_or_else(|| Rejection::new(Code::BadRoster, "an exchange key of small order"))
 }
 
@@ -722,14 +723,14 @@ fn seal_with_seed(
 /// # Errors
 /// [`Code::Malformed`] when they were sealed to somebody else or are not `expected` words.
 pub(crate) fn open_words(
-    identity: &Identity,
+    (identity, from): (&Identity, &ExchangeKey),
     info: &Hash,
     sealed: &[u8],
     expected: usize,
 ) -> Result<Zeroizing<Vec<u64>>, Rejection> {
     let bad = |why| Rejection::new(Code::Malformed, why);
     let plain: Secret<Vec<u8>> = identity
-        .open_sealed(&info.0, sealed)
+        .open_from(from, &info.0, sealed)
         .ok_or_else(|| bad("sealed to another receiver, or for another batch"))?;
     let (words, []) = plain.expose().as_chunks::<WORD>() else {
         return Err(bad("the sealed bytes are not a whole number of words"));

@@ -236,7 +236,7 @@ impl Participant<'_> {
                 let info = seal_info("seed-share", &epoch.0, &entry.party, self.me);
                 let plain = self
                     .identity
-                    .open_sealed(&info.0, &share.sealed)
+                    .open_from(&entry.exchange, &info.0, &share.sealed)
                     .ok_or_else(|| blame("a contribution that does not open"))?;
                 let mut secret: EpochSecret =
                     decode(plain.expose()).map_err(|_| blame("a malformed contribution"))?;
@@ -389,7 +389,12 @@ impl Participant<'_> {
         let outputs = weights.outputs();
         let shape = ProductShape { rows: batch.rows.len(), columns: columns.len(), outputs };
         let info = seal_info("gradient", &batch.label.0, &spec.holder, self.me);
-        let opened = open_words(self.identity, &info, &gradient.sealed, shape.products());
+        let opened = open_words(
+            (self.identity, &holder.exchange),
+            &info,
+            &gradient.sealed,
+            shape.products(),
+        );
         let opened = opened.map_err(blame)?;
         let context = self.context(batch.label);
         let seed = self.mask_seed(&batch.label, &nonce);
@@ -426,7 +431,7 @@ impl Participant<'_> {
             .map(|(authority, key)| {
                 let key = key.verify(&authority.verify)?;
                 let info = seal_info("score-key", &batch.label.0, &authority.name, self.me);
-                open_words(self.identity, &info, &key.sealed, scores)
+                open_words((self.identity, &authority.exchange), &info, &key.sealed, scores)
                     .map_err(|r| r.blaming(Culprit::Authority(authority.name.clone())))
             })
             .collect::<Result<Vec<_>, Rejection>>()?;
@@ -535,7 +540,7 @@ impl Participant<'_> {
             .map(|(authority, key)| {
                 let key = key.verify(&authority.verify)?;
                 let info = seal_info("product-key", &label.0, &authority.name, self.me);
-                open_words(self.identity, &info, &key.sealed, count)
+                open_words((self.identity, &authority.exchange), &info, &key.sealed, count)
                     .map_err(|r| r.blaming(Culprit::Authority(authority.name.clone())))
             })
             .collect::<Result<Vec<_>, Rejection>>()?;

@@ -92,7 +92,7 @@ impl Manifest {
             check(self)?;
         }
         if self.verified_sum {
-            return bad("verified sums are not offered by this version".into());
+            return bad("verified_sum must be false; parties verify totals without it".into());
         }
         if self.k_min < 2 {
             return bad("k_min must be at least 2".into());

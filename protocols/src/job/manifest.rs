@@ -119,7 +119,7 @@ pub struct Manifest {
     pub threshold: Option<ThresholdSpec>,
     /// Noise.
     pub privacy: Privacy,
-    /// Verified sum; not offered by this version.
+    /// Always `false`. Parties verify totals without a setting, because earlier versions reject this one.
     pub verified_sum: bool,
     /// Time limits.
     pub deadlines: Deadlines,

@@ -10,6 +10,7 @@
 
 use quorate_crypto::fe::pad::Pad;
 use quorate_crypto::sum::{SumScheme as _, SumShape};
+use quorate_crypto::tag::TAG_BYTES;
 
 use super::manifest::Manifest;
 use crate::model::ModelState;
@@ -75,7 +76,9 @@ impl Manifest {
     /// # Errors
     /// As [`Manifest::step_bytes`].
     pub fn key_bytes(&self, round: u32, len: u64) -> Result<u64, Rejection> {
-        Ok(self.step_bytes(round, STEP_KEY)?.saturating_sub(self.count_trimmed_bytes(round, len)))
+        let tag = if self.ends_in_tag(round, len) { TAG_BYTES as u64 } else { 0 };
+        let full = self.step_bytes(round, STEP_KEY)?.saturating_add(tag);
+        Ok(full.saturating_sub(self.count_trimmed_bytes(round, len)))
     }
 
     /// Returns whether the opened sum of a round can have `len` bytes.

@@ -14,6 +14,7 @@ use quorate_crypto::sum::{Label, Nonce, SumShape};
 use quorate_crypto::threshold::{AUTHORITY, KeyPost};
 use serde::{Deserialize, Serialize};
 
+use super::encapsulation::check_suite;
 use super::keying::{JobKey, Keying, PostWork};
 use super::messages::{
     AbortCertificate, AbortRequest, FuncKey, KeyPosted, KeyRequest, KeyTranscript, PrepareRequest,
@@ -56,6 +57,12 @@ pub trait Directory {
     /// What was opened over the same tables by all jobs; `None` where the sums of jobs are not compared.
     fn companions(&self) -> Option<&CompanionHistory> {
         None
+    }
+
+    /// Returns whether a party has sent an encapsulation for these epochs of its own and of this authority, or for earlier ones.
+    #[doc(hidden)]
+    fn was_hybrid(&self, _party: &RosterEntry, _own_epoch: u32) -> bool {
+        false
     }
 }
 
@@ -116,6 +123,13 @@ impl ComputeKey {
     /// As [`Manifest::shape`].
     pub fn shape(&self, manifest: &Manifest) -> Result<SumShape, Rejection> {
         manifest.trimmed_shape(self.round, self.submitted_bytes())
+    }
+
+    /// Returns whether the sum of the tags' pads follows the key.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_tagged(&self, manifest: &Manifest) -> bool {
+        manifest.ends_in_tag(self.round, self.submitted_bytes())
     }
 
     pub(crate) fn submitted_bytes(&self) -> u64 {
@@ -548,8 +562,9 @@ impl AuthorityJob {
         let (open, label) = (checked.open, checked.label);
         let fields = open.fields;
         let key = self.job_key().map_or(Hash([0; 32]), JobKey::id);
-        // Parties alone make the keys for masks.
-        if !holds(Check::Label, fields.key == key || self.manifest.is_masked()) {
+        // Parties alone know the keys for masks and for tags.
+        let is_of_parties = self.manifest.is_masked() || self.manifest.allows_tags();
+        if !holds(Check::Label, fields.key == key || is_of_parties) {
             return Err(Rejection::new(Code::BadKey, "the round is under another threshold key"));
         }
         // A request that was overtaken by its own abort certificate is late, not a lie.
@@ -569,6 +584,7 @@ impl AuthorityJob {
                 )
                 .concerning(entry.party.clone()));
             }
+            check_suite(&self.manifest, (&self.me, cx.identity), directory, entry)?;
         }
         let members = check_members(&self.manifest, &freeze, &open, &label)?;
         // A6

@@ -35,6 +35,7 @@ use quorate_crypto::sum::{KeyedNonce, Nonce, SumContext};
 use serde::{Deserialize, Serialize};
 
 use super::authority::Directory;
+use super::encapsulation::check_suite;
 use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest, RosterEntry};
 use crate::model::ModelState;
@@ -159,7 +160,7 @@ impl BoundStatement {
 }
 
 /// Derives the key that a party and an authority share. `identity` belongs to either of them.
-fn derive_shared_key(
+pub(super) fn derive_shared_key(
     manifest: &Manifest,
     identity: &Identity,
     authority: &AuthorityKey,
@@ -334,6 +335,7 @@ impl BoundQuery {
             let why = format!("{} is not enrolled here with these keys", claimed.party);
             Rejection::new(Code::UnknownParty, why).concerning(claimed.party.clone())
         })?;
+        check_suite(manifest, (me, identity), directory, &entry)?;
         let claim = self.read(manifest, &entry)?;
         let own = manifest.authorities.iter().zip(&claim.tags).find(|(key, _)| key.name == *me);
         let (authority, tag) = own.ok_or_else(|| {

@@ -21,23 +21,29 @@
 //! A4 roster sorted, within n, hashed into the label, every entry enrolled here; A5 each member's
 //! signature, label, scheme and length; A6 floor; A7 y is the indicator of the members; A8 the
 //! round is the next; A9 one live attempt, abort certificates of the attempt before from all; A10 the model
-//! was not opened before; A11 not expired; A14 exact trees have the members of the round before. Before a release: A12 promised here; A13 all m promises
+//! was not opened before; A11 not expired; A14 exact trees have the members of the round before;
+//! A16 no party falls back from hybrid keys. Before a release: A12 promised here; A13 all m promises
 //! agree. Party, before it trains: P1 aggregator's signature; P2 the job it joined; P3 label fields
 //! as the manifest fixes; P4 roster holds its own keys and at least the floor; P5 model and last
 //! result are those it computed; P6 abort certificates of the attempt before; P7 one label per attempt;
 //! P8 one plaintext and nonce per label, one plaintext per round, no vector of a plain sum twice in a job; P12 one group
 //! of a job; P13 the keys for masks are those of the invited, and serve one label;
-//! P14 a retry sends the round's values as they were, noise included.
+//! P14 a retry sends the round's values as they were, noise included; P15 the authorities signed the key for tags; P16 a sum
+//! matches its tag.
 //! Aggregator: G1 header signature, roster, label, length; G2 not after the freeze; G3 one
 //! submission per party; G4 promises and keys are of this attempt and signed; G5 check slots zero.
 
 pub mod aggregator;
 pub mod authority;
 pub mod bound;
+#[doc(hidden)]
+pub mod encapsulation;
 pub mod keying;
 pub mod messages;
 pub mod party;
 mod salt;
+#[doc(hidden)]
+pub mod totals;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
@@ -251,7 +257,7 @@ pub(crate) fn check_header(
         return Err(blame(Code::WrongLabel, "the submission is of another job, epoch or scheme"));
     }
     let (round, len) = (open.fields.round, header.ciphertext.len);
-    let expected = manifest.submission_bytes(round, header.signed().is_extended())?;
+    let expected = manifest.upload_bytes(&open.fields, header.signed().is_extended())?;
     if len != expected - manifest.count_trimmed_bytes(round, len) {
         return Err(blame(
             Code::WrongLength,

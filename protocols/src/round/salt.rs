@@ -8,7 +8,7 @@
 //! Parties accept the plain hash too, because the aggregator needs it while a party of an earlier version takes part. The
 //! aggregator knows the model, so this choice gives it nothing to pass on.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use serde::{Deserialize, Serialize};
@@ -42,21 +42,43 @@ pub(super) fn salt_model(
     }
 }
 
-/// The aggregator's salt, and the parties that accept it. It is stored beside the machine, which earlier versions can thus read.
+/// What a party says beside its join. Parties of earlier versions say nothing.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct JoinOffer {
+    /// Whether it accepts salted model hashes.
+    pub accepts_salt: bool,
+    /// The id of its key for [tags](super::totals).
+    pub tag_key: Option<Hash>,
+}
+
+/// The aggregator's salt, and the parties' offers. It is stored beside the machine, which earlier versions can thus read.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Salting {
     parties: BTreeSet<Name>,
     salt: Option<Hash>,
+    tag_keys: BTreeMap<Name, Hash>,
     #[serde(skip)]
     is_unsaved: bool,
 }
 
 impl Salting {
-    pub(super) fn note_party(&mut self, party: &Name, accepts_salt: bool) {
-        self.is_unsaved |= match accepts_salt {
+    pub(super) fn note_party(&mut self, party: &Name, offer: JoinOffer) {
+        self.is_unsaved |= match offer.accepts_salt {
             true => self.parties.insert(party.clone()),
             false => self.parties.remove(party),
         };
+        let before = match offer.tag_key {
+            Some(key) => self.tag_keys.insert(party.clone(), key),
+            None => self.tag_keys.remove(party),
+        };
+        self.is_unsaved |= before != offer.tag_key;
+    }
+
+    /// Returns the id of the key for tags, if all these parties have the same.
+    pub(super) fn tag_key_for<'a>(&self, parties: impl Iterator<Item = &'a Name>) -> Option<Hash> {
+        let mut keys = parties.map(|party| self.tag_keys.get(party));
+        let first = keys.next()??;
+        keys.all(|key| key == Some(first)).then_some(*first)
     }
 
     pub(super) fn note_first_result(&mut self, first: &Signed<ResultRecord>) {

@@ -1,5 +1,6 @@
 //! Implements the aggregator's side of sealed trees: its shares of a round, its runs, and the result.
 
+use quorate_crypto::kem::{CIPHERTEXT_BYTES, KemSecret};
 use quorate_crypto::keys::{ExchangeKey, Identity};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::{
@@ -17,7 +18,8 @@ use crate::checks::{Check, holds};
 use crate::job::Manifest;
 use crate::model::ModelState;
 use crate::rejection::{Code, Rejection};
-use crate::wire::Signed;
+use crate::round::encapsulation::EncapsulationKey;
+use crate::wire::{Signed, Verified};
 use crate::workload::BoostStep;
 
 /// The sum of a round's uploads less all keys. The sums of the nodes still carry the searcher's pads.
@@ -127,26 +129,30 @@ impl MaskedSum {
 pub struct AggregatorStart {
     sum: Arc<MaskedSum>,
     keys: Identity,
+    /// What the aggregator has encapsulated to the searcher and the dealer.
+    secrets: [KemSecret; 2],
     begin: Signed<Begin>,
 }
 
 impl AggregatorStart {
     /// Draws the keys of a new run, and returns the request for the searcher.
+    ///
+    /// # Errors
+    /// [`Code::BadKey`] if the key of the searcher or the dealer is invalid.
     pub fn new(
         sum: Arc<MaskedSum>,
         label: Label,
-        identity: &Identity,
+        (identity, [searcher, dealer]): (&Identity, &[Verified<EncapsulationKey>; 2]),
         rng: &mut dyn CryptoRng,
-    ) -> (Self, SearchRequest) {
+    ) -> Result<(Self, SearchRequest), Rejection> {
         let (keys, SearchShape { nodes, candidates, .. }) =
             (Identity::generate(rng), sum.round.shape);
-        let begin = Signed::sign(
-            Begin { label, nodes, candidates, exchange: keys.exchange_key() },
-            identity,
-        )
-        .signed()
-        .clone();
-        (Self { sum, keys, begin: begin.clone() }, SearchRequest::Begin(begin))
+        let (first, second) = (searcher.encapsulate(rng)?, dealer.encapsulate(rng)?);
+        let (secrets, ciphertexts) = ([first.0, second.0], [first.1, second.1]);
+        let (exchange, dealer) = (keys.exchange_key(), dealer.signed().clone());
+        let begin = Begin { label, nodes, candidates, exchange, ciphertexts, dealer };
+        let begin = Signed::sign(begin, identity).signed().clone();
+        Ok((Self { sum, keys, secrets, begin: begin.clone() }, SearchRequest::Begin(begin)))
     }
 
     /// Takes the searcher's answer, and returns the run with its first request, which is for the dealer.
@@ -154,10 +160,13 @@ impl AggregatorStart {
     /// # Errors
     /// [`Code::Malformed`] unless the answer is a nonce.
     pub fn take_nonce(self, answer: &[u8]) -> Result<RunProgress, Rejection> {
-        let nonce = Hash(answer.try_into().map_err(|_| malformed("the nonce"))?);
+        let nonce = Some(answer.to_vec()).filter(|nonce| nonce.len() == CIPHERTEXT_BYTES);
+        let (nonce, [first, second]) =
+            (nonce.ok_or_else(|| malformed("the nonce"))?, &self.secrets);
         let (run, [searcher, dealer]) = (self.begin.peek()?.run(&nonce), &self.sum.peers);
-        let channel = ServerPair::AggregatorAndSearcher.agree(&self.keys, searcher, &run)?;
-        let seed = ServerPair::AggregatorAndDealer.agree(&self.keys, dealer, &run)?;
+        let channel =
+            ServerPair::AggregatorAndSearcher.agree((&self.keys, searcher), first, &run)?;
+        let seed = ServerPair::AggregatorAndDealer.agree((&self.keys, dealer), second, &run)?;
         let (sum, begin, halves) =
             (self.sum, self.begin, AggregatorHalves { run, words: Vec::new() });
         Ok(AggregatorRun {
@@ -179,7 +188,7 @@ impl AggregatorStart {
 pub struct AggregatorRun {
     sum: Arc<MaskedSum>,
     begin: Signed<Begin>,
-    nonce: Hash,
+    nonce: Vec<u8>,
     channel: RunSecret,
     seed: RunSecret,
     part: u32,
@@ -201,8 +210,11 @@ impl AggregatorRun {
         if self.sum.round.shape.part(self.part).is_none() {
             return RunProgress::Done(self.halves);
         }
-        let request =
-            SearchRequest::Deal { begin: self.begin.clone(), nonce: self.nonce, part: self.part };
+        let request = SearchRequest::Deal {
+            begin: self.begin.clone(),
+            nonce: self.nonce.clone(),
+            part: self.part,
+        };
         RunProgress::Ask(Box::new(self), request)
     }
 

@@ -4,6 +4,7 @@ use core::ops::Range;
 
 use quorate_crypto::dp::{DiscreteGaussian, Ratio};
 use quorate_crypto::fe::KEY;
+use quorate_crypto::kem::KemSecret;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::{self, Evaluator, EvaluatorRole, RunSecret, SearchShape, SecretUse};
@@ -131,6 +132,10 @@ fn admit(
     Ok((begin, set, claimed))
 }
 
+fn decapsulate(identity: &Identity, ciphertext: &[u8]) -> Result<KemSecret, Rejection> {
+    identity.decapsulate(ciphertext).ok_or_else(|| malformed("an encapsulation"))
+}
+
 /// Returns the dealer's encrypted answer for one part of a run. The dealer stores nothing: the same request gets the same bytes.
 ///
 /// # Errors
@@ -138,15 +143,19 @@ fn admit(
 pub fn deal(
     job: &AuthorityJob,
     identity: &Identity,
-    (begin, nonce): (&Signed<Begin>, &Hash),
+    (begin, nonce): (&Signed<Begin>, &[u8]),
     part: u32,
 ) -> Result<Vec<u8>, Rejection> {
     let (begin, _, shape) = admit(job, (1, identity), begin)?;
     let [searcher, _] =
         job.manifest().search_authorities().ok_or_else(|| malformed("the request"))?;
     let run = begin.run(nonce);
-    let aggregator = ServerPair::AggregatorAndDealer.agree(identity, &begin.exchange, &run)?;
-    let searcher = ServerPair::SearcherAndDealer.agree(identity, &searcher.exchange, &run)?;
+    let secret = decapsulate(identity, &begin.ciphertexts[1])?;
+    let aggregator =
+        ServerPair::AggregatorAndDealer.agree((identity, &begin.exchange), &secret, &run)?;
+    let secret = decapsulate(identity, nonce)?;
+    let searcher =
+        ServerPair::SearcherAndDealer.agree((identity, &searcher.exchange), &secret, &run)?;
     let dealing = search::deal(&shape, part, [&aggregator, &searcher])
         .ok_or_else(|| malformed("the part"))?;
     Ok(aggregator.seal(SecretUse::Dealing, part, dealing))
@@ -195,16 +204,18 @@ impl SearcherRun {
         identity: &Identity,
         begin: &Signed<Begin>,
         rng: &mut dyn CryptoRng,
-    ) -> Result<(Self, Hash), Rejection> {
+    ) -> Result<(Self, Vec<u8>), Rejection> {
         let (begin, set, shape) = admit(job, (0, identity), begin)?;
         check_unopened(opened, set.round)?;
-        let (manifest, mut nonce) = (job.manifest(), Hash([0; 32]));
+        let (manifest, mut drawn) = (job.manifest(), Secret::new([0; 32]));
         // R3
         if !holds(Check::FreshRun, false) {
-            rng.fill_bytes(&mut nonce.0);
+            rng.fill_bytes(drawn.expose_mut());
         }
         let [searcher, dealer] =
             manifest.search_authorities().ok_or_else(|| malformed("the request"))?;
+        let key = begin.dealer.verify(&dealer.verify)?;
+        let (secret, nonce) = key.encapsulate(&mut ChaCha20Rng::from_seed(*drawn.expose()))?;
         let (run, round) =
             (begin.run(&nonce), SealedRound::of(manifest, set.round, set.submitted_bytes())?);
         // The aggregator holds the sums plus these pads.
@@ -212,8 +223,11 @@ impl SearcherRun {
             sum_pads((manifest, &set), (&searcher.name, identity), round.sealed.clone())?;
         blur_loss(&round, (identity, &set), shares.first_mut())?;
         shares.iter_mut().for_each(|pad| *pad = pad.wrapping_neg());
-        let seed = ServerPair::SearcherAndDealer.agree(identity, &dealer.exchange, &run)?;
-        let channel = ServerPair::AggregatorAndSearcher.agree(identity, &begin.exchange, &run)?;
+        let seed =
+            ServerPair::SearcherAndDealer.agree((identity, &dealer.exchange), &secret, &run)?;
+        let secret = decapsulate(identity, &begin.ciphertexts[0])?;
+        let channel =
+            ServerPair::AggregatorAndSearcher.agree((identity, &begin.exchange), &secret, &run)?;
         let (round, halves) = (set.round, Vec::new());
         Ok((
             Self {

@@ -1,5 +1,6 @@
 //! Defines the requests of a search, and the run that they belong to.
 
+use quorate_crypto::kem::KemSecret;
 use quorate_crypto::keys::{ExchangeKey, Identity};
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::search::RunSecret;
@@ -9,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::{Check, holds};
 use crate::postcard_body;
 use crate::rejection::{Code, Rejection};
+use crate::round::encapsulation::EncapsulationKey;
 use crate::wire::{Signed, encode};
 
 /// The aggregator begins a run of the search in a released round.
@@ -19,8 +21,12 @@ pub struct Begin {
     pub candidates: usize,
     /// A key that the aggregator uses for this run only.
     pub exchange: ExchangeKey,
+    /// The aggregator's fresh X-Wing ciphertexts for the searcher and the dealer.
+    pub ciphertexts: [Vec<u8>; 2],
+    /// The key to which the searcher encapsulates.
+    pub dealer: Signed<EncapsulationKey>,
 }
-postcard_body!(Begin, "quorate/search-begin/1");
+postcard_body!(Begin, "quorate/search-begin/2");
 
 impl Begin {
     /// Returns the name of the run, given the searcher's nonce (R4).
@@ -29,10 +35,10 @@ impl Begin {
     /// The domain's number must change with the circuit. Otherwise servers of two versions would use the same masks for different
     /// wires.
     #[must_use]
-    pub fn run(&self, nonce: &Hash) -> Hash {
+    pub fn run(&self, nonce: &[u8]) -> Hash {
         let terms =
             if holds(Check::RunBinding, false) { self.label.0.to_vec() } else { encode(self) };
-        hash_parts("quorate/search-run/2", &[&terms, &nonce.0])
+        hash_parts("quorate/search-run/2", &[&terms, nonce])
     }
 }
 
@@ -46,10 +52,10 @@ postcard_body!(OpenRun, "quorate/search-open/1");
 /// A request of the aggregator. The answers are bytes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SearchRequest {
-    /// To the searcher, which answers with a nonce of 32 bytes.
+    /// To the searcher, which answers with its nonce: a fresh X-Wing ciphertext for the dealer.
     Begin(Signed<Begin>),
     /// To the dealer, which answers with the encrypted dealing of a part.
-    Deal { begin: Signed<Begin>, nonce: Hash, part: u32 },
+    Deal { begin: Signed<Begin>, nonce: Vec<u8>, part: u32 },
     /// To the searcher, which answers with its encrypted step. The numbers continue from part to part.
     Step {
         run: Hash,
@@ -59,6 +65,8 @@ pub enum SearchRequest {
     },
     /// To the searcher, which answers with one word for each node.
     Open(Signed<OpenRun>),
+    /// To either authority, which answers with the signed [`EncapsulationKey`] of the job's epoch.
+    Key,
 }
 
 /// Two of the three servers.
@@ -72,8 +80,8 @@ pub(super) enum ServerPair {
 impl ServerPair {
     pub(super) fn agree(
         self,
-        own: &Identity,
-        peer: &ExchangeKey,
+        (own, peer): (&Identity, &ExchangeKey),
+        encapsulated: &KemSecret,
         run: &Hash,
     ) -> Result<RunSecret, Rejection> {
         let pair = match self {
@@ -81,7 +89,7 @@ impl ServerPair {
             Self::AggregatorAndDealer => "aggregator, dealer",
             Self::SearcherAndDealer => "searcher, dealer",
         };
-        RunSecret::agree((own, peer), pair, run)
+        RunSecret::agree((own, peer), encapsulated, pair, run)
             .map_err(|error| Rejection::new(Code::BadKey, error.to_string()))
     }
 }

@@ -317,6 +317,12 @@ impl<M: Stored> Host<M> {
         Ok(store.is_shared() && store.machine_version(kind, job).await? != version)
     }
 
+    /// Gives the machine a record that the store does not have.
+    #[doc(hidden)]
+    pub fn announce(&mut self, record: &Record) {
+        self.machine.recall(record);
+    }
+
     /// Puts the archived `records` that the job has back into the machine.
     pub async fn recall(
         &mut self,

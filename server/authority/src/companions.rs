@@ -65,6 +65,10 @@ impl Directory for EnrolledMembers {
         self.members.first_epoch
     }
 
+    fn was_hybrid(&self, party: &RosterEntry, own_epoch: u32) -> bool {
+        self.members.was_hybrid(party, own_epoch)
+    }
+
     fn companions(&self) -> Option<&CompanionHistory> {
         self.companions.as_ref()
     }

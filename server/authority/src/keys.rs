@@ -9,9 +9,8 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use quorate_crypto::keys::SharedKey;
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::sum::{Label, Nonce, SumContext};
+use quorate_crypto::sum::{Label, SumContext};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -19,10 +18,11 @@ use quorate_protocols::round::authority::{
     AuthorityEvent, AuthorityJob, AuthorityWork, ComputeKey,
 };
 use quorate_protocols::round::messages::{KeyRequest, Message};
+use quorate_protocols::round::totals::add_pads;
 use quorate_protocols::sealed::make_key;
 use quorate_runtime::blob::{Blob, BlobReader, BlobWriter, WithChunks};
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::vectors::{bulk_ref, key_to_bulk, key_to_reader, sum_context};
+use quorate_runtime::internal::vectors::{bulk_ref, sum_context, write_key};
 use quorate_runtime::machine::in_context;
 use quorate_runtime::store::{Batch, Store};
 use quorate_service::driver::{Done, Failure};
@@ -180,17 +180,9 @@ pub(super) async fn compute_transient(
     work: &ComputeKey,
 ) -> Result<BlobReader, Problem> {
     let space = namespace(job, &work.label);
-    let output = (authority.driver.store().blobs(), space.as_str());
-    if manifest.is_sealed() {
-        let writer =
-            write_sealed(authority, manifest, work, BlobWriter::transient(output.0, &space))
-                .await?;
-        return writer.into_reader().await.map_err(|error| Problem::internal(&error));
-    }
-    let members = shared_keys(authority, manifest, work)?;
-    let context = key_context(manifest, work)?;
-    let made = key_to_reader(manifest.sum_scheme()?, context, members, output).await;
-    made.map_err(|error| Problem::internal(&error))
+    let writer = BlobWriter::transient(authority.driver.store().blobs(), &space);
+    let writer = write_functional(authority, manifest, work, writer).await?;
+    writer.into_reader().await.map_err(|error| Problem::internal(&error))
 }
 
 /// Signs a computed key. The authority stores neither the key nor the signature, because it can compute the same bytes again.
@@ -221,18 +213,31 @@ async fn functional(
     work: &ComputeKey,
 ) -> Result<Blob, Problem> {
     let space = namespace(job, &work.label);
-    let output = (authority.driver.store().blobs(), space.as_str());
+    let writer = BlobWriter::for_record(authority.driver.store().blobs(), &space);
+    let writer = write_functional(authority, manifest, work, writer).await?;
+    writer.finish().await.map_err(|error| Problem::internal(&error))
+}
+
+/// Computes the functional key of a released set, and writes it with the pads of its tags.
+async fn write_functional(
+    authority: &Authority,
+    manifest: &Manifest,
+    work: &ComputeKey,
+    mut writer: BlobWriter,
+) -> Result<BlobWriter, Problem> {
     if manifest.is_sealed() {
-        let writer =
-            write_sealed(authority, manifest, work, BlobWriter::for_record(output.0, &space))
-                .await?;
-        return writer.finish().await.map_err(|error| Problem::internal(&error));
+        return write_sealed(authority, manifest, work, writer).await;
     }
-    let members =
-        if manifest.is_masked() { Vec::new() } else { shared_keys(authority, manifest, work)? };
+    let me = (&authority.config.name, authority.driver.identity());
+    let members = if manifest.is_masked() { Vec::new() } else { work.shared_keys(manifest, me)? };
+    let pads = work.is_tagged(manifest).then(|| add_pads(&work.label, &members));
     let context = key_context(manifest, work)?;
-    let made = key_to_bulk(manifest.sum_scheme()?, context, members, output).await;
-    made.map_err(|error| Problem::internal(&error))
+    let written = write_key(manifest.sum_scheme()?, context, members, &mut writer).await;
+    written.map_err(|error| Problem::internal(&error))?;
+    if let Some(pads) = pads {
+        writer.push(pads.to_bytes().to_vec()).await.map_err(|error| Problem::internal(&error))?;
+    }
+    Ok(writer)
 }
 
 /// Returns the context in which the functional key of a released set is computed.
@@ -254,15 +259,6 @@ pub(super) async fn stored(authority: &Authority, job: &Hash, label: &Label) -> 
         restored.map_err(|error| Problem::internal(&error))?;
     }
     Ok(key)
-}
-
-/// The keys this authority shares with the members, each with its submission's nonce.
-fn shared_keys(
-    authority: &Authority,
-    manifest: &Manifest,
-    work: &ComputeKey,
-) -> Result<Vec<(SharedKey, Nonce)>, Rejection> {
-    work.shared_keys(manifest, (&authority.config.name, authority.driver.identity()))
 }
 
 /// Computes the functional key of a released set of sealed trees, and writes it.

@@ -13,6 +13,7 @@ mod budget;
 pub mod commands;
 mod companions;
 mod computation_lock;
+mod encapsulations;
 #[cfg(feature = "backup")]
 pub mod encrypted;
 #[cfg(not(feature = "backup"))]
@@ -42,6 +43,7 @@ mod revocations;
 mod search;
 mod services;
 mod standby;
+mod tag_keys;
 mod vertical;
 
 use std::collections::HashMap;
@@ -320,7 +322,11 @@ async fn serve_store(
     }
     let is_history_incomplete = review::is_history_incomplete(&store).await?;
     let first_epoch = epochs::first(&store).await?;
-    let parties = Arc::new(RwLock::new(Arc::new(Members::load(&store, first_epoch).await?)));
+    let earlier = epochs::earlier(&store, IDENTITY).await?;
+    let mut members = Members::load(&store, first_epoch).await?;
+    let all_keys: Vec<_> = earlier.iter().chain([&keys]).collect();
+    encapsulations::load(&store, &mut members, &all_keys).await?;
+    let parties = Arc::new(RwLock::new(Arc::new(members)));
     let requires_noise = config.minima.require_noise;
     let accountant =
         Arc::new(open_accountant(&store, config.max_epsilon, None, requires_noise).await?);
@@ -328,7 +334,6 @@ async fn serve_store(
     let enrolling = Arc::new(tokio::sync::Mutex::default());
     let limits = config.limits.clone();
     let guard = Arc::clone(&service_access.guard);
-    let earlier = epochs::earlier(&store, IDENTITY).await?;
     let signers = earlier.iter().map(|keys| Arc::clone(&keys.identity)).collect();
     // After the access checks, which record a restore.
     let owner = (&config.tenant, &config.name);
@@ -413,6 +418,9 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .on(M::GET, "/v1/authority/successions", all, about::successions)
         // The request proves itself: by an invitation, or by the keys before.
         .on(M::POST, "/v1/enrollments", all, enrollments::enroll)
+        .on(M::GET, "/v1/authority/encapsulation-key", all, encapsulations::key)
+        // It is signed by the party, which may not have finished joining or rotating.
+        .on(M::POST, "/v1/encapsulations", all, encapsulations::receive)
         .on(M::POST, "/v1/invitations", operator, invitations::invite)
         .on(
             M::GET,
@@ -427,6 +435,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .on(M::POST, "/v1/services", operator, services::join)
         .long(M::POST, "/v1/jobs", service, jobs::register)
         .on(M::POST, &job("bounds"), service, bounds::answer)
+        .on(M::GET, &job("tag-keys/{party}"), &[Right::Party], tag_keys::share)
         .long(M::POST, &job("search"), service, search::answer)
         .long(M::POST, &job("promises"), service, prepare_votes::promise)
         .long(M::POST, &job("key-posts"), service, key_posts::post)

@@ -1,6 +1,6 @@
 //! Who is enrolled at this authority, for which organisation; and the routes to see and remove them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 
 use axum::extract::{Path, State};
@@ -59,6 +59,8 @@ pub(super) fn put_unconfirmed(
 pub(super) struct Members {
     keys: BTreeMap<Name, RosterEntry>,
     about: BTreeMap<Name, MemberDetails>,
+    /// The epochs of the party and of this authority in each encapsulation.
+    hybrid: BTreeMap<Name, BTreeSet<(u32, u32)>>,
     /// The key of the aggregator that was invited.
     pub(super) aggregator: Option<VerifyKey>,
     /// The first epoch of this authority's own keys whose jobs go on.
@@ -84,6 +86,10 @@ impl Members {
     /// The keys of a party, whether it was removed or not.
     pub(super) fn keys_of(&self, party: &Name) -> Option<&RosterEntry> {
         self.keys.get(party)
+    }
+
+    pub(super) fn note_hybrid(&mut self, party: &RosterEntry, own_epoch: u32) {
+        self.hybrid.entry(party.party.clone()).or_default().insert((party.epoch, own_epoch));
     }
 
     pub(super) fn is_removed(&self, party: &Name) -> bool {
@@ -148,11 +154,16 @@ impl Directory for Members {
     fn first_epoch(&self) -> u32 {
         self.first_epoch
     }
+
+    fn was_hybrid(&self, party: &RosterEntry, own_epoch: u32) -> bool {
+        let mut pairs = self.hybrid.get(&party.party).into_iter().flatten();
+        pairs.any(|(theirs, ours)| *theirs <= party.epoch && *ours <= own_epoch)
+    }
 }
 
 impl Authority {
     /// Commits a change of the members with `batch`, and then makes it here. The caller holds `enrolling`.
-    async fn change(
+    pub(super) async fn change(
         &self,
         batch: Batch,
         change: impl FnOnce(&mut Members),

@@ -51,6 +51,23 @@ pub fn list() -> Vec<Operation> {
             octets(),
             octets(),
         ),
+        get(
+            "GET /v1/authority/encapsulation-key",
+            "Returns the authority's signed X-Wing key",
+            octets(),
+        ),
+        send(
+            "POST /v1/encapsulations",
+            "Moves a party to hybrid keys with this authority",
+            octets(),
+            nothing(),
+        )
+        .with(204),
+        get(
+            "GET /v1/jobs/{job}/tag-keys/{party}",
+            "Returns a share of the key that verifies totals, encrypted for one party",
+            octets(),
+        ),
         send(
             "POST /v1/invitations",
             "Creates invitations",

@@ -13,6 +13,8 @@ pub(crate) const TENANT: &str = "tenant";
 pub(crate) const PARTY: &str = "party";
 /// Kind of the records with what else is known of them. Parties of the first format have none.
 pub(crate) const MEMBER: &str = "member";
+/// Kind of the records with the signed encapsulations of parties, by party, its epoch and the authority's epoch.
+pub(crate) const ENCAPSULATION: &str = "encapsulation";
 /// The record of the aggregator that was invited.
 pub(crate) const INVITED_AGGREGATOR: &str = "invited-aggregator";
 /// Kind of the records with what posts leave secret, by job and number of the call.

@@ -28,8 +28,8 @@ use serde_json::json;
 use zeroize::{Zeroize as _, Zeroizing};
 
 use super::records::{
-    CLOSED_ACCOUNTS, COMPANIONS, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR, LAST_BACKUP,
-    MEMBER, NAME, PARTY, SUCCESSIONS, TENANT,
+    CLOSED_ACCOUNTS, COMPANIONS, ENCAPSULATION, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR,
+    LAST_BACKUP, MEMBER, NAME, PARTY, SUCCESSIONS, TENANT,
 };
 use super::{epochs, members};
 
@@ -37,12 +37,14 @@ use super::{epochs, members};
 const FORMAT: &[u8] = b"quorate-backup-1\n";
 /// Kinds of the records that outlive jobs and keys. Invitations and tokens do not: one that was used or revoked
 /// since would count again.
-const LASTING: [&str; 11] = [
+const LASTING: [&str; 12] = [
     NAME,
     BUDGET_LIMIT,
     PARTY,
     COMPANIONS,
     MEMBER,
+    // The new keys open none of these, but they show which parties must stay hybrid.
+    ENCAPSULATION,
     INVITED_AGGREGATOR,
     SUCCESSIONS,
     joining::SERVICE,

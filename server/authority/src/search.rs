@@ -10,6 +10,7 @@ use quorate_protocols::continuity::check_own_keys;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::AuthorityJob;
+use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::sealed::{self, OpenRun, OpenedSearch, SearchRequest, SearcherRun};
 use quorate_protocols::wire::{decode, decode_own, encode};
 use quorate_runtime::clock::{now_ms, os_rng};
@@ -91,6 +92,7 @@ async fn respond(
     let slot = authority.searches.slot(job);
     let mut slot = slot.lock().await;
     match request {
+        SearchRequest::Key => Ok(encode(&EncapsulationKey::sign(&identity))),
         SearchRequest::Deal { begin, nonce, part } => {
             let machine = load_job(authority, &job).await?;
             let dealt = compute(move || sealed::deal(&machine, &identity, (&begin, &nonce), part));
@@ -104,7 +106,7 @@ async fn respond(
             });
             let (run, nonce) = begun.await.map_err(|_| Failure::Interrupted)??;
             *slot = Some(run);
-            Ok(nonce.0.to_vec())
+            Ok(nonce)
         }
         SearchRequest::Step { run, number, sealed } => {
             let run = take_run(&mut slot, run)?;

@@ -42,6 +42,7 @@ mod submission_queue;
 mod submissions;
 mod sum_erasure;
 mod suspension;
+mod tags;
 mod tasks;
 mod vertical;
 mod view;
@@ -132,6 +133,8 @@ pub(crate) struct Aggregator {
     offers: offers::Offers,
     /// Keys in the making, as parties see them.
     shown_keys: view::ShownKeys,
+    newest_tags: tags::NewestTags,
+    search_keys: search::SearchKeys,
     /// Jobs whose parties are ahead of the store.
     forgotten: forgotten::ForgottenRounds,
     /// When jobs were created and ended.
@@ -231,6 +234,7 @@ impl Aggregator {
             with_machine!(kind, M => M::driver(self).forget(job));
         }
         self.shown_keys.forget(job);
+        self.newest_tags.forget(job);
         self.at_hand.forget(&job.to_string());
         self.spent_uploads.forget(job);
         submission_queue::forget(&self.arriving, job);
@@ -315,6 +319,8 @@ async fn open_and_serve(
         mail: payments::RelayQueues::default(),
         offers: offers::Offers::default(),
         shown_keys: view::ShownKeys::default(),
+        newest_tags: tags::NewestTags::default(),
+        search_keys: search::SearchKeys::default(),
         forgotten: forgotten::ForgottenRounds::default(),
         times: jobs::JobTimes::default(),
         spools: Mutex::default(),

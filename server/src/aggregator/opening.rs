@@ -9,6 +9,7 @@ use quorate_client::vectors::{
 };
 use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_crypto::sum::{Label, SchemeError};
+use quorate_crypto::tag::Tag;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::{Bug, Output};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
@@ -28,7 +29,7 @@ use super::results::result_key;
 use super::rounds::record_key;
 use super::submissions::{split_record, upload_key};
 use super::{
-    Aggregator, evaluations, key_space, outcomes, result_space, search, states, upload_space,
+    Aggregator, evaluations, key_space, outcomes, result_space, search, states, tags, upload_space,
 };
 
 /// Opens a sum and hands it to the machine; repeats after failures of this side.
@@ -87,7 +88,7 @@ async fn outcome(
 ) -> anyhow::Result<Made> {
     let (store, label) = (aggregator.driver.store(), work.label);
     let (outcome, rows) = match compute(aggregator, job, (manifest, key), work, at_hand).await {
-        Ok((sum, next, evaluation)) => {
+        Ok((sum, next, kept)) => {
             let opened = OpenedSumRef { sum: bulk_ref(&sum), state: next.hash };
             let name = result_key(job, work.round);
             let rows = Batch::new().put_record(RESULT, &name, sum.to_record());
@@ -95,7 +96,7 @@ async fn outcome(
             // Every party asks for it as soon as it is told.
             aggregator.at_hand.forget(&format!("{job}/results"));
             aggregator.at_hand.keep(store, &result_space(job, work.round), &sum);
-            (Ok(opened), rows.and(state).and(evaluation))
+            (Ok(opened), rows.and(state).and(kept))
         }
         Err(error) => {
             let rejection = match error.downcast::<EngineError>() {
@@ -205,7 +206,7 @@ fn contributor(work: &OpenSum, index: usize) -> Option<Culprit> {
     parties(&work.ciphertexts).into_iter().chain(keys).chain(parties(&work.partials)).nth(index)
 }
 
-/// The sum's object, the model state after it, and the write that keeps what it tells of the one before.
+/// The sum's object, the model state after it, and the writes that keep its tag and what it tells of the state before.
 async fn compute(
     aggregator: &Aggregator,
     job: &Hash,
@@ -214,18 +215,21 @@ async fn compute(
     at_hand: Option<BlobReader>,
 ) -> anyhow::Result<(Blob, Advanced, Batch)> {
     let store = aggregator.driver.store();
-    let (sum, members) = match &work.earlier {
-        Some(earlier) => copy(store, job, work.round, &earlier.peek()?).await?,
+    let (sum, members, tag) = match &work.earlier {
+        Some(earlier) => {
+            let (sum, members) = copy(store, job, work.round, &earlier.peek()?).await?;
+            (sum, members, tags::adopt(store, (job, &work.label), members).await?)
+        }
         None => {
-            let sum = decrypt(aggregator, job, (manifest, key), work, at_hand).await?;
-            (sum, work.ciphertexts.len())
+            let (sum, tag) = decrypt(aggregator, job, (manifest, key), work, at_hand).await?;
+            (sum, work.ciphertexts.len(), tag)
         }
     };
     let state = states::before(aggregator, job, manifest, work.round).await?;
     let reader = BlobReader::new(store.blobs(), &result_space(job, work.round), sum.clone());
     let next = advance(manifest, &state, work.round, members, &reader).await?;
     let evaluation = evaluations::keep(store, job, manifest, &state, &next).await?;
-    Ok((sum, next, evaluation))
+    Ok((sum, next, evaluation.and(tags::keep(aggregator, job, work.label, tag))))
 }
 
 /// The sum of an earlier job as this one's, and how many parties are behind it.
@@ -247,14 +251,14 @@ async fn copy(
     Ok((writer.finish().await?, earlier.members.len()))
 }
 
-/// The sum's object. What is behind it is left to the sweep after the round, which nobody waits for.
+/// The sum's object and its tag. What is behind it is left to the sweep after the round, which nobody waits for.
 async fn decrypt(
     aggregator: &Aggregator,
     job: &Hash,
     (manifest, key): (&Arc<Manifest>, Option<&JobKey>),
     work: &OpenSum,
     mut at_hand: Option<BlobReader>,
-) -> anyhow::Result<Blob> {
+) -> anyhow::Result<(Blob, Option<Tag>)> {
     let store = aggregator.driver.store();
     let mut ciphertexts = Vec::with_capacity(work.ciphertexts.len());
     for (party, reference) in &work.ciphertexts {
@@ -288,7 +292,7 @@ async fn decrypt(
             search::make_result(aggregator, (job, manifest), work, (&ciphertexts, &keys)).await?;
         let mut writer = BlobWriter::for_record(store.blobs(), &result_space(job, work.round));
         writer.write(&result).await?;
-        return Ok(writer.finish().await?);
+        return Ok((writer.finish().await?, None));
     }
     let scheme = manifest.sum_scheme()?;
     let members = work.ciphertexts.iter().map(|(party, _)| party);
@@ -297,7 +301,11 @@ async fn decrypt(
     context.shape = manifest.trimmed_shape(work.round, submitted)?;
     let space = result_space(job, work.round);
     let output = (store.blobs(), space.as_str());
-    Ok(open_to_bulk(scheme, context, &ciphertexts, &keys, &partials, output).await?)
+    let tag = match manifest.ends_in_tag(work.round, submitted) {
+        true => Some(tags::open(&ciphertexts, &keys).await?),
+        false => None,
+    };
+    Ok((open_to_bulk(scheme, context, &ciphertexts, &keys, &partials, output).await?, tag))
 }
 
 /// Returns a party's upload, from memory if it is still there.

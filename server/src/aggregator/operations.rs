@@ -12,6 +12,7 @@ use quorate_service::openapi::{
 };
 use serde_json::json;
 
+use super::tags::{TagOffer, WithTags};
 use super::{PageQuery, ResultEntry};
 
 pub(super) fn list() -> Vec<Operation> {
@@ -104,6 +105,7 @@ pub(super) fn list() -> Vec<Operation> {
         )
         .query::<ViewQuery>()
         .query::<WithSum>()
+        .query::<WithTags>()
         .query::<WithChunks>(),
         send(
             "POST /v1/offers",
@@ -116,7 +118,8 @@ pub(super) fn list() -> Vec<Operation> {
             "Adds a party to a job, or records that it left",
             octets(),
             nothing(),
-        ),
+        )
+        .query::<TagOffer>(),
         send(
             "POST /v1/jobs/{job}/key-posts",
             "Submits a holder's contribution to a threshold key",

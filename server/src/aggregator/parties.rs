@@ -3,12 +3,12 @@
 
 use axum::Extension;
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::internal::SALT_HEADER;
 use quorate_protocols::machine::{Context, Peer};
-use quorate_protocols::round::aggregator::AggregatorJob;
+use quorate_protocols::round::aggregator::{AggregatorJob, JoinOffer};
 use quorate_protocols::wire::message::Message;
 use quorate_runtime::store::Batch;
 use quorate_service::access::Principal;
@@ -17,11 +17,13 @@ use quorate_service::routes;
 
 use super::SharedAggregator;
 use super::kinds::MachineKind;
+use super::tags::TagOffer;
 
 pub(crate) async fn join(
     State(aggregator): State<SharedAggregator>,
     Extension(principal): Extension<Principal>,
     Path(job): Path<String>,
+    Query(tags): Query<TagOffer>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Answer<StatusCode> {
@@ -40,22 +42,24 @@ pub(crate) async fn join(
         aggregator.guard.who(&headers).await?;
     }
     let kind = aggregator.of(&job).await?;
-    if let (Message::Join(join), MachineKind::Rounds) = (message.as_ref(), kind)
-        && headers.contains_key(SALT_HEADER)
-    {
-        let join = join.clone();
+    if let (Message::Join(join), MachineKind::Rounds) = (message.as_ref(), kind) {
+        let (accepts_salt, tag_key) =
+            (headers.contains_key(SALT_HEADER), tags.tag_key.map(Into::into));
+        let (join, offer) = (join.clone(), JoinOffer { accepts_salt, tag_key });
         let step = move |machine: AggregatorJob, cx: &mut Context<'_>| {
-            let (next, outputs) = machine.join_with_salt(cx, &join);
+            let (next, outputs) = machine.join_with_offer(cx, &join, offer);
             Ok((next, outputs, Batch::new()))
         };
         aggregator.driver.step(job, step).await?;
         return Ok(StatusCode::NO_CONTENT);
     }
+    let rows = match message.as_ref() {
+        Message::Summed(summed) => tags.keep(&job, &summed.peek()?)?,
+        _ => Batch::new(),
+    };
     let event = JobEvent::Message { from: Peer::Party(party), message };
     // What was said is noted, and its sender cannot take part.
-    if let Some(Message::Refused(rejection)) =
-        kind.handle(&aggregator, job, event, Batch::new()).await?
-    {
+    if let Some(Message::Refused(rejection)) = kind.handle(&aggregator, job, event, rows).await? {
         return Err(rejection.into());
     }
     Ok(StatusCode::NO_CONTENT)

@@ -28,6 +28,8 @@ pub(crate) const FUNCTIONAL_KEY: &str = "func-key";
 pub(crate) const PARTIAL: &str = "partial";
 /// Kind of the records with the leaves of opened sums, by job and round.
 pub(crate) const RESULT: &str = "result";
+/// Kind of the records with the tags of sums, by job and label. The members' tags of an adopted sum are also by party.
+pub(crate) const SUM_TAG: &str = "sum-tag";
 /// Kind of the records with the signed model of an ended job, by job.
 pub(crate) const FINAL_MODEL: &str = "final-model";
 /// Kind of the records with the bytes of an ended job's sums that wait for their erasure, by job.

@@ -1,15 +1,18 @@
 //! Runs the search of a round of [sealed trees](quorate_protocols::sealed), and makes the round's result.
 
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
+use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::OpenSum;
+use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::sealed::{
     AggregatorHalves, AggregatorStart, MaskedSum, RunProgress, SearchRequest,
 };
-use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_protocols::wire::{Name, Signed, Verified, decode, decode_own, encode};
 use quorate_runtime::backoff::Backoff;
 use quorate_runtime::blob::BlobReader;
 use quorate_runtime::clock::os_rng;
@@ -19,6 +22,10 @@ use quorate_runtime::store::Batch;
 use super::authorities::MAX_DELAY;
 use super::records::SEARCH_HALVES;
 use super::{Aggregator, states};
+
+/// The authorities' encapsulation keys, by the keys that signed them.
+#[derive(Default)]
+pub(super) struct SearchKeys(Mutex<HashMap<VerifyKey, Verified<EncapsulationKey>>>);
 
 /// Returns the result of a round of sealed trees, given its uploads and its keys.
 ///
@@ -52,13 +59,16 @@ pub(super) async fn make_result(
     if let Some(words) = search.open_stored().await? {
         return Ok(sum.result(&words));
     }
-    let (start, begin) = AggregatorStart::new(
-        Arc::clone(&sum),
-        work.label,
-        aggregator.driver.identity(),
-        &mut os_rng(),
-    );
-    match search.run(start, &begin).await? {
+    let started = async {
+        let keys = [search.find_key(searcher).await?, search.find_key(dealer).await?];
+        let keys = (aggregator.driver.identity(), &keys);
+        AggregatorStart::new(Arc::clone(&sum), work.label, keys, &mut os_rng())
+    };
+    let words = match started.await {
+        Ok((start, begin)) => search.run(start, &begin).await?,
+        Err(why) => Err(why),
+    };
+    match words {
         Ok(words) => Ok(sum.result(&words)),
         // Another aggregator on the same store may have opened its run meanwhile.
         Err(why) if why.code == Code::Released => {
@@ -87,9 +97,25 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Repeats a request until its authority answers or refuses.
+    async fn find_key(&self, of: &AuthorityKey) -> Result<Verified<EncapsulationKey>, Rejection> {
+        let lock = || self.aggregator.search_keys.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = lock().get(&of.verify).cloned();
+        if let Some(known) = known {
+            return Ok(known);
+        }
+        let answer = self.insist(&of.name, &SearchRequest::Key).await?;
+        let key = decode::<Signed<EncapsulationKey>>(&answer)?.verify(&of.verify)?;
+        lock().insert(of.verify, key.clone());
+        Ok(key)
+    }
+
     async fn ask(&self, request: &SearchRequest) -> Result<Vec<u8>, Rejection> {
         let to = self.names[usize::from(matches!(request, SearchRequest::Deal { .. }))];
+        self.insist(to, request).await
+    }
+
+    /// Repeats a request until its authority answers or refuses.
+    async fn insist(&self, to: &Name, request: &SearchRequest) -> Result<Vec<u8>, Rejection> {
         let mut backoff = Backoff::up_to(MAX_DELAY);
         loop {
             match self.aggregator.authorities.search(to, self.job, encode(request)).await {

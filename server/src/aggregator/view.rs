@@ -24,6 +24,7 @@ use quorate_service::routes;
 
 use super::frame::poll;
 use super::results::{self, records};
+use super::tags::{self, WithTags};
 use super::{SharedAggregator, result_space, sum_erasure};
 
 /// The posts to a key as parties are shown them. Encoded once for all who wait, since they may be long.
@@ -71,6 +72,7 @@ pub(crate) async fn view(
     Query(query): Query<ViewQuery>,
     Query(with): Query<WithSum>,
     Query(long): Query<WithChunks>,
+    Query(tagged): Query<WithTags>,
 ) -> Answer {
     let job = routes::job_id(&job)?;
     let wait = Duration::from_millis(query.wait_ms);
@@ -104,7 +106,11 @@ pub(crate) async fn view(
     let key =
         key.filter(|key| view.results.is_empty() || key.bytes.len() < MAX_MESSAGE_BYTES / 4 * 3);
     let Some(key) = key else {
-        let mut answer = encode(&view);
+        let mut answer = match tagged.tags {
+            true => tags::encode_for(&aggregator, &job, &view.results).await?,
+            false => Vec::new(),
+        };
+        answer.extend(encode(&view));
         if let Some(last) = view.results.last().filter(|_| with.sum) {
             let round = last.peek()?.round;
             let mut sum = aggregator.at_hand.find(aggregator.store(), &result_space(&job, round));

@@ -1,7 +1,7 @@
 //! Keys, manifests and the bulk arithmetic of every role, without a network: what the simulator's
 //! drivers, the scripted scenarios and the attacks share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::conformance::{open, write_message};
 use quorate_crypto::fixed::FixedPoint;
@@ -13,6 +13,7 @@ use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{
     KeyedNonce, Label, Nonce, PadSuite, Ring, SchemeError, StepInput, SumContext, SumScheme,
 };
+use quorate_crypto::tag::TagKey;
 use quorate_crypto::threshold::{AUTHORITY, HolderInput, KeySecret, PartyInput, ThresholdScheme};
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{
@@ -25,8 +26,10 @@ use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::authority::Directory;
 use quorate_protocols::round::authority::{ComputeKey, KeyMember};
+use quorate_protocols::round::encapsulation::{Encapsulation, EncapsulationKey};
 use quorate_protocols::round::keying::{JobKey, Keying, PostWork};
 use quorate_protocols::round::messages::reply_binding;
+use quorate_protocols::round::totals::TagKeyShare;
 use quorate_protocols::round::{STEP_KEY, STEP_PARTIAL, STEP_SUBMIT};
 use quorate_protocols::wire::submission::{BlobRef, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed};
@@ -59,6 +62,8 @@ pub struct AuthorityKeys {
     pub first_epoch: u32,
     /// What earlier jobs have opened, where a test is about it.
     pub companions: Option<CompanionHistory>,
+    /// The parties that have sent an encapsulation.
+    pub hybrid: BTreeSet<Name>,
 }
 
 impl Directory for AuthorityKeys {
@@ -76,6 +81,10 @@ impl Directory for AuthorityKeys {
 
     fn companions(&self) -> Option<&CompanionHistory> {
         self.companions.as_ref()
+    }
+
+    fn was_hybrid(&self, party: &RosterEntry, _: u32) -> bool {
+        self.hybrid.contains(&party.party)
     }
 }
 
@@ -157,6 +166,7 @@ impl Lab {
                 organisations: BTreeMap::new(),
                 first_epoch: 0,
                 companions: None,
+                hybrid: BTreeSet::new(),
             })
             .collect();
         let manifest = manifest(seed, size, &aggregator, &authorities);
@@ -204,6 +214,35 @@ impl Lab {
             entry: checked.entry.clone(),
         };
         Ok(Signed::sign(certificate, &authority.identity).signed().clone())
+    }
+
+    /// Moves a party and authority `a` to suite 2, and returns the party's message.
+    pub fn encapsulate(&mut self, party: usize, a: usize) -> Signed<Encapsulation> {
+        let (party, authority) = (&self.parties[party], &mut self.authorities[a]);
+        let key = EncapsulationKey(authority.identity.encapsulation_key());
+        let own = (&party.identity, &party.entry);
+        let signed = Encapsulation::make(own, authority.identity.exchange_key(), &key).unwrap();
+        let secret = Encapsulation::verify(&signed, authority).unwrap().open(&authority.identity);
+        authority.identity.add_hybrid(&party.entry.exchange, secret.unwrap());
+        authority.hybrid.insert(party.entry.party.clone());
+        signed
+    }
+
+    /// Returns every authority's share of the job's key for tags.
+    #[must_use]
+    pub fn tag_shares(&self, party: usize) -> Vec<Signed<TagKeyShare>> {
+        let party = &self.parties[party].entry.party;
+        let issue = |keys: &AuthorityKeys| {
+            TagKeyShare::issue(&self.manifest, (&keys.name, &keys.identity), keys, party).unwrap()
+        };
+        self.authorities.iter().map(issue).collect()
+    }
+
+    /// Returns the job's key for tags, as a party computes it.
+    #[must_use]
+    pub fn tag_key(&self, party: usize) -> TagKey {
+        let PartyKeys { entry, identity, .. } = &self.parties[party];
+        TagKeyShare::combine(&self.manifest, (identity, entry), &self.tag_shares(party)).unwrap()
     }
 
     /// The registered scheme.
@@ -493,14 +532,19 @@ impl Lab {
         nonce: Nonce,
         plaintext: &[u8],
     ) -> Vec<u8> {
+        self.seal_with(&self.shared_keys(party), round, label, nonce, plaintext)
+    }
+
+    /// Returns the keys that a party shares with the authorities.
+    #[must_use]
+    pub fn shared_keys(&self, party: &PartyKeys) -> Vec<SharedKey> {
         let PartyKeys { entry, identity, .. } = party;
-        let keys: Vec<SharedKey> = (0..self.authorities.len())
+        (0..self.authorities.len())
             .map(|a| {
                 let peer = self.authorities[a].identity.exchange_key();
                 identity.shared_key(&peer, &self.binding(a, entry)).unwrap()
             })
-            .collect();
-        self.seal_with(&keys, round, label, nonce, plaintext)
+            .collect()
     }
 
     /// What someone with these shared keys encrypts of `plaintext`.

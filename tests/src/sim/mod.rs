@@ -25,6 +25,7 @@ mod rollback;
 pub mod scenario;
 pub mod sealed;
 pub mod stage;
+pub mod totals;
 pub mod world;
 
 use std::collections::{BTreeMap, BTreeSet};

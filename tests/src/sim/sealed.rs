@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
+use quorate_crypto::kem::CIPHERTEXT_BYTES;
 use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::NodeHints;
 use quorate_crypto::sum::Label;
 use quorate_protocols::checks::Check;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::sealed::{
     self, AggregatorHalves, AggregatorStart, Begin, MaskedSum, OpenedSearch, RunProgress,
     SearchRequest, SearcherRun, check_sealed_policy,
 };
-use quorate_protocols::wire::{Signed, decode};
+use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, DEFAULT_CODE, JobTerms, Schema, Workload,
 };
@@ -25,7 +26,7 @@ use super::stage::{HonestSide, indicator};
 use crate::fixtures::stream;
 
 /// Each attack, with the check that stops it.
-pub const CHECKS: [(Check, Scenario); 8] = [
+pub const CHECKS: [(Check, Scenario); 9] = [
     (Check::SealedKey, a_histogram_from_the_keys),
     (Check::StepOnce, two_answers_to_one_step),
     (Check::FreshRun, the_same_masks_after_a_restart),
@@ -34,6 +35,7 @@ pub const CHECKS: [(Check, Scenario); 8] = [
     (Check::SealedShape, more_outputs_than_nodes),
     (Check::SealedPolicy, a_second_job_over_the_table),
     (Check::Signature, a_run_of_an_outsider),
+    (Check::Signature, a_key_of_the_aggregator_as_the_dealers),
 ];
 
 fn text(rejection: Rejection) -> String {
@@ -135,8 +137,9 @@ impl SearchStage {
                     &mut self.rng,
                 )?;
                 self.run = Some(run);
-                Ok(nonce.0.to_vec())
+                Ok(nonce)
             }
+            SearchRequest::Key => Ok(encode(&EncapsulationKey::sign(&keys[0].identity))),
             SearchRequest::Deal { begin, nonce, part } => {
                 sealed::deal(&jobs[1], &keys[1].identity, (&begin, &nonce), part)
             }
@@ -153,12 +156,13 @@ impl SearchStage {
     }
 
     fn start(&mut self) -> (AggregatorStart, SearchRequest) {
-        AggregatorStart::new(
-            Arc::clone(&self.sum),
-            self.label,
-            &self.honest.lab.aggregator,
-            &mut self.rng,
-        )
+        let Lab { aggregator, authorities, .. } = &self.honest.lab;
+        let keys = [0, 1].map(|place| {
+            let identity = &authorities[place].identity;
+            Signed::sign(EncapsulationKey(identity.encapsulation_key()), identity)
+        });
+        AggregatorStart::new(Arc::clone(&self.sum), self.label, (aggregator, &keys), &mut self.rng)
+            .expect("honest keys")
     }
 
     /// Returns the terms of an honest run.
@@ -238,7 +242,7 @@ fn the_same_masks_after_a_restart() -> Result<(), String> {
 /// The aggregator asks the dealer again with the same nonce and another key, and so with other masks of its own.
 fn two_dealings_under_one_seed() -> Result<(), String> {
     let mut stage = SearchStage::new()?;
-    let (nonce, first, second) = (Hash([7; 32]), stage.terms(), stage.terms());
+    let (nonce, first, second) = ([7; CIPHERTEXT_BYTES], stage.terms(), stage.terms());
     let others =
         [second, Begin { nodes: 1, ..first.clone() }, Begin { candidates: 1, ..first.clone() }];
     match others.iter().any(|other| other.run(&nonce) == first.run(&nonce)) {
@@ -273,7 +277,7 @@ fn more_outputs_than_nodes() -> Result<(), String> {
     let begin = stage.sign(Begin { nodes: 40, candidates: 1, ..honest.clone() });
     expect(stage.ask(SearchRequest::Begin(begin.clone())), Code::WrongLength)?;
     expect(
-        stage.ask(SearchRequest::Deal { begin, nonce: Hash([0; 32]), part: 0 }),
+        stage.ask(SearchRequest::Deal { begin, nonce: vec![0; CIPHERTEXT_BYTES], part: 0 }),
         Code::WrongLength,
     )?;
     let begin = stage.sign(Begin { label: Label([1; 32]), ..honest.clone() });
@@ -283,7 +287,7 @@ fn more_outputs_than_nodes() -> Result<(), String> {
     let begin = stage.sign(honest);
     expect(stage.ask(SearchRequest::Begin(begin.clone())), Code::WrongState)?;
     expect(
-        stage.ask(SearchRequest::Deal { begin, nonce: Hash([0; 32]), part: 0 }),
+        stage.ask(SearchRequest::Deal { begin, nonce: vec![0; CIPHERTEXT_BYTES], part: 0 }),
         Code::WrongState,
     )
 }
@@ -292,6 +296,15 @@ fn more_outputs_than_nodes() -> Result<(), String> {
 fn a_run_of_an_outsider() -> Result<(), String> {
     let mut stage = SearchStage::new()?;
     let begin = Signed::sign(stage.terms(), &Identity::from_bytes(&[9; 64])).signed().clone();
+    expect(stage.ask(SearchRequest::Begin(begin)), Code::BadSignature)
+}
+
+/// The aggregator asks the searcher to encapsulate to its own key, so that only X25519 would protect the searcher's masks.
+fn a_key_of_the_aggregator_as_the_dealers() -> Result<(), String> {
+    let mut stage = SearchStage::new()?;
+    let dealer = EncapsulationKey::sign(&stage.honest.lab.aggregator);
+    let terms = Begin { dealer, ..stage.terms() };
+    let begin = stage.sign(terms);
     expect(stage.ask(SearchRequest::Begin(begin)), Code::BadSignature)
 }
 
@@ -333,7 +346,6 @@ pub fn read_bytes(bytes: &[u8]) {
 
 #[cfg(test)]
 mod tests {
-    use quorate_protocols::wire::encode;
     use rand_core::Rng as _;
 
     use super::*;

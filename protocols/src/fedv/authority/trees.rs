@@ -1,5 +1,6 @@
 //! An authority in a job of [trees](crate::fedv::trees): it relays pads, sums them by leaf, or releases a key for scores.
 
+use quorate_crypto::keys::ExchangeKey;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::Label;
@@ -80,7 +81,7 @@ impl VerticalAuthorityJob {
     ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
         let (spec, trees) = (spec(&self.manifest)?, tree_spec(&self.manifest)?);
         // T1, T5
-        let issued = self.check_freeze(directory, freeze)?;
+        let issued = self.check_freeze(cx, directory, freeze)?;
         let (fields, roster) = (issued.open.fields, &issued.epoch.roster);
         if leaves.is_some() != (fields.purpose == BatchPurpose::Train) {
             return Err(Rejection::new(
@@ -208,7 +209,8 @@ impl VerticalAuthorityJob {
         let malformed = |why: &str| {
             Rejection::new(Code::Malformed, why).blaming(Culprit::Party(owner.party.clone()))
         };
-        let plain = self.open_sealed(cx, ("leaf-ask", label, &owner.party), &ask.sealed);
+        let plain =
+            self.open_sealed(cx, ("leaf-ask", label), (&owner.party, &owner.exchange), &ask.sealed);
         let plain = plain.ok_or_else(|| malformed("the request does not open"))?;
         let relayed;
         let own;
@@ -234,7 +236,12 @@ impl VerticalAuthorityJob {
                     )
                 };
                 let relay = request.relay.as_ref().ok_or_else(missing)?.verify(&first.verify)?;
-                let plain = self.open_sealed(cx, ("leaf-relay", label, &first.name), &relay.sealed);
+                let plain = self.open_sealed(
+                    cx,
+                    ("leaf-relay", label),
+                    (&first.name, &first.exchange),
+                    &relay.sealed,
+                );
                 let fits = |plain: &Secret<Vec<u8>>| {
                     relay.freeze == issued.freeze.hash()
                         && plain.expose().len() == batch_bytes(rows)
@@ -276,10 +283,11 @@ impl VerticalAuthorityJob {
     fn open_sealed(
         &self,
         cx: &Context<'_>,
-        (kind, label, from): (&str, &Label, &Name),
+        (kind, label): (&str, &Label),
+        (from, key): (&Name, &ExchangeKey),
         sealed: &[u8],
     ) -> Option<Secret<Vec<u8>>> {
-        cx.identity.open_sealed(&seal_info(kind, &label.0, from, &self.me).0, sealed)
+        cx.identity.open_from(key, &seal_info(kind, &label.0, from, &self.me).0, sealed)
     }
 }
 

@@ -436,7 +436,8 @@ fn open_key(
 ) -> Result<Secret<Vec<u8>>, Rejection> {
     let key = key.peek()?;
     let info = seal_info(kind, &key.label.0, &key.authority, own.me);
-    let plain = own.identity.open_sealed(&info.0, &key.sealed);
+    let from = own.manifest.authority(&key.authority);
+    let plain = from.and_then(|from| own.identity.open_from(&from.exchange, &info.0, &key.sealed));
     plain.filter(|plain| plain.expose().len() == bytes).ok_or_else(|| {
         Rejection::new(
             Code::Malformed,

@@ -14,7 +14,7 @@ use crate::machine::{AuditEvent, Context, Output, Peer};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
 use crate::round::messages::{AbortCertificate, Freeze, Join, RoundFields, RoundOpen};
-use crate::round::salt::salt_model;
+use crate::round::salt::{JoinOffer, salt_model};
 use crate::round::{check_header, model_field};
 use crate::wire::message::Message;
 use crate::wire::submission::{Receipt, SubmitHeader};
@@ -25,7 +25,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         join: &Signed<Join>,
-        accepts_salt: bool,
+        offer: JoinOffer,
     ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = join.peek()?;
         let join = join.verify(&claimed.entry.verify)?;
@@ -36,7 +36,7 @@ impl AggregatorJob {
         join.check(&self.charter.manifest)?;
         self.check_named(&entry.party)?;
         self.check_not_excluded(&entry.party)?;
-        self.salting.note_party(&entry.party, accepts_salt);
+        self.salting.note_party(&entry.party, offer);
         match self.parties.get(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
                 return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
@@ -200,6 +200,8 @@ impl AggregatorJob {
         }
         // Key holders check the model too, whether or not they are invited.
         let salt = self.salting.salt_for(self.parties.keys());
+        let tag_key = self.salting.tag_key_for(roster.iter().map(|entry| &entry.party));
+        let tag_key = tag_key.filter(|_| self.charter.manifest.allows_tags());
         let fields = RoundFields {
             manifest: self.charter.hash,
             round,
@@ -210,7 +212,7 @@ impl AggregatorJob {
             model: salt_model(salt, purpose, self.state, previous),
             dim: payload.dim(),
             payload_type: payload.type_id(),
-            key: self.key.as_ref().map_or(Hash([0; 32]), JobKey::id),
+            key: self.key.as_ref().map(JobKey::id).or(tag_key).unwrap_or(Hash([0; 32])),
         };
         let label = fields.label(&self.charter.manifest);
         let deadline_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);

@@ -113,7 +113,7 @@ impl AggregatorMachine for AggregatorJob {
 
     fn most_bytes(&self) -> Result<u64, Rejection> {
         match self.live_attempt() {
-            Some((open, _)) => self.manifest().submission_bytes(open.fields.round, true),
+            Some((open, _)) => self.manifest().upload_bytes(&open.fields, true),
             None => Err(Rejection::new(Code::Late, "no round is open")),
         }
     }

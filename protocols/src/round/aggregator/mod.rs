@@ -28,6 +28,8 @@ mod status;
 
 use inviting::Paces;
 
+#[doc(hidden)]
+pub use super::salt::JoinOffer;
 pub use crate::job::Outcome;
 pub use status::{Holding, RoundStatus};
 
@@ -403,17 +405,18 @@ impl AggregatorJob {
         Ok(settled(self, next, outcome))
     }
 
-    /// Handles the [`Message::Join`] of a party that accepts salted model hashes.
+    /// Handles the [`Message::Join`] of a party that has made an offer beside it.
     #[doc(hidden)]
     #[must_use]
-    pub fn join_with_salt(
+    pub fn join_with_offer(
         self,
         cx: &Context<'_>,
         join: &Signed<Join>,
+        offer: JoinOffer,
     ) -> (Self, Vec<AggregatorOutput>) {
         let mut next = self.clone();
         next.renew_waits(cx);
-        let outcome = next.join(cx, join, true);
+        let outcome = next.join(cx, join, offer);
         settled(self, next, outcome)
     }
 
@@ -423,7 +426,7 @@ impl AggregatorJob {
         message: Message,
     ) -> Result<Vec<AggregatorOutput>, Rejection> {
         match message {
-            Message::Join(join) => self.join(cx, &join, false),
+            Message::Join(join) => self.join(cx, &join, JoinOffer::default()),
             Message::Submit(header) => self.submit(cx, &header),
             Message::Approval(approval) => self.approval(cx, &approval),
             Message::Promise(promise) => self.promise(cx, &promise),

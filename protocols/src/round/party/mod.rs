@@ -24,6 +24,7 @@ use super::messages::{
     AlreadySummed, Join, KeyTranscript, ResultRecord, RoundFields, RoundOpen, ShareAsk,
 };
 use super::salt::{derive_salt, salt_model};
+use super::totals::{TAG_KEY_ID, reject_untagged};
 use super::{check_open, check_rounds};
 use crate::checks::{Check, holds};
 use crate::enrol::Enrolled;
@@ -228,6 +229,9 @@ pub struct PartyJob {
     /// The salt of model hashes. The driver recalls the first result to restore it.
     #[serde(skip)]
     salt: Option<Hash>,
+    /// The id of the key for tags. The driver announces it in every run.
+    #[serde(skip)]
+    tag_key: Option<Hash>,
 }
 
 /// The parties behind the exact counts of a job.
@@ -294,6 +298,9 @@ impl Stored for PartyJob {
         if record.kind == ACCEPTED_RESULT && record.key == Record::result_key(0) {
             self.salt = decode(&record.value).ok().as_ref().map(derive_salt);
         }
+        if record.kind == TAG_KEY_ID && self.manifest.allows_tags() {
+            self.tag_key = decode(&record.value).ok();
+        }
     }
 }
 
@@ -333,6 +340,7 @@ impl PartyJob {
             agreed: None,
             masked: None,
             salt: None,
+            tag_key: None,
         })
     }
 
@@ -380,26 +388,50 @@ impl PartyJob {
     /// The label of the attempt this party takes part in.
     #[must_use]
     pub fn entered(&self) -> Option<Label> {
+        self.attempt().map(|task| task.label)
+    }
+
+    fn attempt(&self) -> Option<&PartyAttempt> {
         match &self.phase {
             PartyPhase::Idle => None,
-            PartyPhase::Training(task) => Some(task.label),
-            PartyPhase::Sealing(sealing) => Some(sealing.task.label),
-            PartyPhase::Sent(sent) => Some(sent.task.label),
-            PartyPhase::Summed(repeating) => Some(repeating.task.label),
+            PartyPhase::Training(task) => Some(task),
+            PartyPhase::Sealing(sealing) => Some(&sealing.task),
+            PartyPhase::Sent(sent) => Some(&sent.task),
+            PartyPhase::Summed(repeating) => Some(&repeating.task),
         }
+    }
+
+    /// Returns the label of the attempt that this party takes part in, if that is tagged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn tagged_label(&self) -> Option<Label> {
+        let tagged = self.attempt().filter(|task| self.manifest.is_tagged(&task.open.fields));
+        tagged.map(|task| task.label)
+    }
+
+    /// Checks that the next result may come without a tag (P16).
+    ///
+    /// # Errors
+    /// [`Code::CheckSlot`] if this party is in a tagged attempt, and the result is of that attempt or names this party.
+    #[doc(hidden)]
+    pub fn check_untagged(&self, record: &ResultRecord) -> Result<(), Rejection> {
+        let is_own = |label| label == record.label || record.members.contains(&self.me.party);
+        if holds(Check::SumTag, !self.tagged_label().is_some_and(is_own)) {
+            return Ok(());
+        }
+        Err(reject_untagged(record.round))
+    }
+
+    /// Returns whether an attempt is under a key that this party has, or under none if it has no threshold key.
+    fn has_key(&self, fields: &RoundFields) -> bool {
+        fields.key == self.key_id() || Some(fields.key) == self.tag_key
     }
 
     /// The open attempt, if it asks for exact counts, and who will stand behind them: all that it invites.
     #[must_use]
     pub fn counts_with(&self) -> Option<(RoundFields, &[RosterEntry])> {
-        let task = match &self.phase {
-            _ if self.behind == Behind::Any || self.manifest.workload.is_grouped() => return None,
-            PartyPhase::Idle => return None,
-            PartyPhase::Training(task) => task,
-            PartyPhase::Sealing(sealing) => &sealing.task,
-            PartyPhase::Sent(sent) => &sent.task,
-            PartyPhase::Summed(repeating) => &repeating.task,
-        };
+        let is_counting = self.behind != Behind::Any && !self.manifest.workload.is_grouped();
+        let task = self.attempt().filter(|_| is_counting)?;
         Some((task.open.fields, &task.open.roster))
     }
 
@@ -461,9 +493,7 @@ impl PartyJob {
                 state: self.state,
             })],
             // Keys for another attempt were made meanwhile: this one is over.
-            PartyPhase::Sealing(sealing) if sealing.task.open.fields.key != self.key_id() => {
-                Vec::new()
-            }
+            PartyPhase::Sealing(sealing) if !self.has_key(&sealing.task.open.fields) => Vec::new(),
             PartyPhase::Sealing(sealing) => vec![Output::Work(PartyWork::Seal {
                 round: sealing.task.open.fields.round,
                 label: sealing.task.label,
@@ -562,8 +592,8 @@ impl PartyJob {
                 "the model is not the one that follows from the last opened sum",
             ));
         }
-        // P9: under the threshold key this party checked itself.
-        if !holds(Check::Label, fields.key == self.key_id()) {
+        // P9: under a key that this party checked itself.
+        if !holds(Check::Label, self.has_key(&fields)) {
             return Err(Rejection::new(
                 Code::BadKey,
                 "the round is under a key not checked here yet",
@@ -691,12 +721,12 @@ impl PartyJob {
         let PartyPhase::Sealing(sealing) = &self.phase else {
             return Ok(Vec::new());
         };
-        if sealing.task.label != label || sealing.task.open.fields.key != self.key_id() {
+        if sealing.task.label != label || !self.has_key(&sealing.task.open.fields) {
             return Ok(Vec::new());
         }
         let round = sealing.task.open.fields.round;
         let full = ciphertext.len + self.manifest.count_trimmed_bytes(round, ciphertext.len);
-        if self.manifest.submission_bytes(round, extension.is_some()) != Ok(full) {
+        if self.manifest.upload_bytes(&sealing.task.open.fields, extension.is_some()) != Ok(full) {
             return Err(Bug("the ciphertext has another length than the job fixes".into()));
         }
         let header = SubmitHeader {

@@ -28,7 +28,7 @@ pub use opening::open_to_bulk;
 pub use sealing::{
     Cover, answer_to_bulk, can_encrypt_in_place, encrypt_in_place, encrypt_to_bulk, key_to_bulk,
     key_to_reader, make_void, mask_to_bulk, partial_to_bulk, reply_to_bulk, secret_to_bulk,
-    store_plaintext, submission_to_bulk,
+    store_plaintext, submission_to_bulk, tag_plaintext, write_key,
 };
 
 /// Why work on vectors failed.

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_crypto::keys::{Identity, SharedKey};
-use quorate_crypto::merkle::{CHUNK_BYTES, hash_parts};
+use quorate_crypto::merkle::{CHUNK_BYTES, chunk_count, hash_parts};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{EncodedLen, KeyedNonce, Nonce, StepInput, SumContext, SumScheme};
+use quorate_crypto::tag::{Polynomial, Tag};
 use quorate_crypto::threshold::{HolderInput, KeySecret, PartyInput, ReplyBinding};
 use quorate_protocols::round::authority::KeyMember;
 use quorate_protocols::round::messages::reply_binding;
@@ -17,7 +18,7 @@ use rand_core::{CryptoRng, Rng as _, SeedableRng as _};
 use zeroize::{Zeroize as _, Zeroizing, zeroize_bytes};
 
 use super::{EngineError, blocking, encoded_len, is_brief, ranges, working};
-use crate::blob::{Blob, BlobError, BlobReader, BlobWriter, WipedBytes};
+use crate::blob::{BRIEF_BYTES, Blob, BlobError, BlobReader, BlobWriter, WipedBytes};
 use crate::store::Blobs;
 
 /// Bytes of a plaintext that [voids the sum](make_void): no plaintext of whole words is as long.
@@ -41,7 +42,7 @@ pub enum Cover<'a> {
     PublicKey(&'a Identity, ReplyBinding),
 }
 
-/// Encrypts a stored plaintext, and puts `blind` behind the ciphertext.
+/// Encrypts a stored plaintext, and puts `trailer` behind the ciphertext.
 ///
 /// # Errors
 /// As [`encrypt_to_bulk`].
@@ -53,7 +54,7 @@ pub async fn submission_to_bulk(
     context: SumContext,
     cover: Cover<'_>,
     plaintext: &BlobReader,
-    blind: Option<Secret<[u8; 32]>>,
+    trailer: Secret<Vec<u8>>,
     output: (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
     let is_void = plaintext.bulk().info().len == VOID_BYTES as u64;
@@ -92,7 +93,7 @@ pub async fn submission_to_bulk(
         scheme,
         context,
         STEP_SUBMIT,
-        ContributorInput { keys, state, plain, blind },
+        ContributorInput { keys, state, plain, trailer },
         &[],
         output,
     )
@@ -123,7 +124,7 @@ pub async fn encrypt_in_place(
     context: SumContext,
     (keys, nonce): (Vec<SharedKey>, Nonce),
     mut plaintext: WipedBytes,
-    blind: Option<Secret<[u8; 32]>>,
+    trailer: Secret<Vec<u8>>,
     (blobs, namespace): (&Blobs, &str),
 ) -> Result<BlobReader, EngineError> {
     let encrypt = move || {
@@ -138,10 +139,8 @@ pub async fn encrypt_in_place(
             words.copy_from_slice(&out);
         }
         let mut ciphertext = std::mem::take(&mut plaintext.0);
-        if let Some(blind) = blind {
-            ciphertext.reserve_exact(blind.expose().len());
-            ciphertext.extend_from_slice(blind.expose());
-        }
+        ciphertext.reserve_exact(trailer.expose().len());
+        ciphertext.extend_from_slice(trailer.expose());
         Ok::<_, EngineError>(Bytes::from(ciphertext))
     };
     let ciphertext = blocking(encrypt).await??;
@@ -173,7 +172,7 @@ pub async fn encrypt_to_bulk(
     output: (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
     let cover = Cover::Pads(keys, nonce);
-    submission_to_bulk(scheme, context, cover, plaintext, None, output).await
+    submission_to_bulk(scheme, context, cover, plaintext, Secret::new(Vec::new()), output).await
 }
 
 /// Encrypts a stored plaintext under a threshold key, with its proof.
@@ -192,7 +191,7 @@ pub async fn reply_to_bulk(
     output: (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
     let cover = Cover::PublicKey(identity, binding);
-    submission_to_bulk(scheme, context, cover, plaintext, None, output).await
+    submission_to_bulk(scheme, context, cover, plaintext, Secret::new(Vec::new()), output).await
 }
 
 /// Masks a stored plaintext with the keys behind `share`.
@@ -209,7 +208,15 @@ pub async fn mask_to_bulk(
     plaintext: &BlobReader,
     output: (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
-    submission_to_bulk(scheme, context, Cover::Masks(share), plaintext, None, output).await
+    submission_to_bulk(
+        scheme,
+        context,
+        Cover::Masks(share),
+        plaintext,
+        Secret::new(Vec::new()),
+        output,
+    )
+    .await
 }
 
 /// A party's shares of the masks that are left in a frozen set's sum; `context` is that of
@@ -240,9 +247,9 @@ pub async fn key_to_bulk(
     members: Vec<(SharedKey, Nonce)>,
     output: (&Blobs, &str),
 ) -> Result<Blob, EngineError> {
-    let input =
-        ContributorInput { keys: members, ..ContributorInput::of_state(Secret::new(Vec::new())) };
-    contribute(scheme, context, STEP_KEY, input, &[], output).await
+    let mut writer = BlobWriter::for_record(output.0, output.1);
+    write_key(scheme, context, members, &mut writer).await?;
+    Ok(writer.finish().await?)
 }
 
 /// As [`key_to_bulk`], for a key that need not survive a crash: see [`BlobWriter::transient`].
@@ -255,11 +262,44 @@ pub async fn key_to_reader(
     members: Vec<(SharedKey, Nonce)>,
     (blobs, namespace): (&Blobs, &str),
 ) -> Result<BlobReader, EngineError> {
+    let mut writer = BlobWriter::transient(blobs, namespace);
+    write_key(scheme, context, members, &mut writer).await?;
+    Ok(writer.into_reader().await?)
+}
+
+/// As [`key_to_bulk`], into a writer that the caller finishes.
+///
+/// # Errors
+/// As [`key_to_bulk`].
+pub async fn write_key(
+    scheme: &'static dyn SumScheme,
+    context: SumContext,
+    members: Vec<(SharedKey, Nonce)>,
+    writer: &mut BlobWriter,
+) -> Result<(), EngineError> {
     let input =
         ContributorInput { keys: members, ..ContributorInput::of_state(Secret::new(Vec::new())) };
-    let mut writer = BlobWriter::transient(blobs, namespace);
-    write_step(scheme, context, STEP_KEY, input, &[], &mut writer).await?;
-    Ok(writer.into_reader().await?)
+    write_step(scheme, context, STEP_KEY, input, &[], writer).await
+}
+
+/// Returns the value of a polynomial on a stored plaintext.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn tag_plaintext(
+    mut polynomial: Polynomial,
+    plaintext: &BlobReader,
+) -> Result<Tag, EngineError> {
+    for index in 0..chunk_count(plaintext.bulk().info().len) {
+        let chunk = plaintext.chunk(index).await?;
+        polynomial = working(chunk.len() <= BRIEF_BYTES, move || {
+            polynomial.absorb(&chunk);
+            wipe(chunk);
+            polynomial
+        })
+        .await?;
+    }
+    Ok(polynomial.finish())
 }
 
 /// Checks every reply of a frozen set, adds them up and stores this participant's partial decryption
@@ -295,12 +335,17 @@ struct ContributorInput<'a> {
     keys: Vec<(SharedKey, Nonce)>,
     state: Secret<Vec<u8>>,
     plain: PlainWords<'a>,
-    blind: Option<Secret<[u8; 32]>>,
+    trailer: Secret<Vec<u8>>,
 }
 
 impl ContributorInput<'_> {
     const fn of_state(state: Secret<Vec<u8>>) -> Self {
-        Self { keys: Vec::new(), state, plain: PlainWords::Nothing, blind: None }
+        Self {
+            keys: Vec::new(),
+            state,
+            plain: PlainWords::Nothing,
+            trailer: Secret::new(Vec::new()),
+        }
     }
 }
 
@@ -356,7 +401,7 @@ async fn write_step(
     inbox: &[BlobReader],
     writer: &mut BlobWriter,
 ) -> Result<(), EngineError> {
-    let ContributorInput { keys, state, mut plain, blind } = input;
+    let ContributorInput { keys, state, mut plain, trailer } = input;
     let len = encoded_len(scheme, &context, step)?;
     let (brief, shared) = (is_brief(&context, len), context.clone());
     let mut contributor = working(brief, move || {
@@ -397,8 +442,8 @@ async fn write_step(
         contributor = back;
         writer.push(out).await?;
     }
-    if let Some(blind) = blind {
-        writer.push(blind.expose().to_vec()).await?;
+    if !trailer.expose().is_empty() {
+        writer.push(trailer.expose().clone()).await?;
     }
     Ok(())
 }

@@ -236,6 +236,10 @@ struct Participation {
     /// averages also need --allow-job. With --schema, sealed trees must keep to the target, classes and columns of that file.
     #[arg(long)]
     require_sealed: bool,
+    /// Rejection of every total that the party cannot verify, instead of a warning. Sealed trees, vertical and payments jobs,
+    /// and the schemes secagg-plus, elgamal and paillier have no verified totals.
+    #[arg(long)]
+    require_verified: bool,
     /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a limit from `party budget
     /// --limit`. While the flag is given, the party also rejects jobs without noise.
     #[arg(long, value_name = "EPSILON")]
@@ -426,6 +430,7 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
     party.require_sealed(args.require_sealed);
+    party.require_verified(args.require_verified);
     if let Some(file) = &args.schema {
         party.pin_own_schema(SchemaDocument::read(file)?);
     }

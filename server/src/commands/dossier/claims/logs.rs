@@ -231,7 +231,7 @@ impl Dossier {
         ] {
             limits.unknown(name, "it leaves no entry");
         }
-        limits.unknown("A false sum from the aggregator", "parties cannot verify sums");
+        limits.unknown("A false sum from the aggregator", "only the parties can verify sums");
         parts.extend([describe_acts(&report.acts), limits]);
         Self { title: "Verification of the services' logs".to_owned(), parts }
     }

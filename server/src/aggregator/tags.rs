@@ -1,0 +1,124 @@
+//! Adds up the tags with which parties [verify totals](quorate_protocols::round::totals), and keeps them for the parties.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use quorate_client::api::Hex32;
+use quorate_crypto::merkle::Hash;
+use quorate_crypto::sum::Label;
+use quorate_crypto::tag::{TAG_BYTES, Tag};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::messages::{AlreadySummed, ResultRecord};
+use quorate_protocols::round::totals::TAGS_FIRST;
+use quorate_protocols::wire::{Signed, decode, encode};
+use quorate_runtime::blob::BlobReader;
+use quorate_runtime::store::{Batch, Store};
+use quorate_service::http::problem::Answer;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::Aggregator;
+use super::records::SUM_TAG;
+
+/// The keys of `POST /v1/jobs/{job}/parties`, which earlier aggregators ignore.
+#[derive(Clone, Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct TagOffer {
+    /// With a join: id of the key with which the party verifies totals.
+    pub(super) tag_key: Option<Hex32>,
+    /// With the result of an earlier job: the party's tag for it, as 32 hexadecimal digits.
+    tag: Option<String>,
+}
+
+/// A key of `GET /v1/jobs/{job}/view`, which earlier aggregators ignore.
+#[derive(Clone, Copy, Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct WithTags {
+    /// Whether the response may begin with a zero byte and the tags of its results.
+    #[serde(default)]
+    pub(super) tags: bool,
+}
+
+/// The newest tag of each job, which every party asks for at once.
+#[derive(Default)]
+pub(super) struct NewestTags(Mutex<HashMap<Hash, (Label, Tag)>>);
+
+impl NewestTags {
+    fn lock(&self) -> MutexGuard<'_, HashMap<Hash, (Label, Tag)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn forget(&self, job: &Hash) {
+        self.lock().remove(job);
+    }
+}
+
+fn record_key(job: &Hash, label: &Label) -> String {
+    format!("{job}/{label:?}")
+}
+
+impl TagOffer {
+    /// Returns the write that keeps the tag of a party that names an earlier sum.
+    pub(super) fn keep(&self, job: &Hash, summed: &AlreadySummed) -> Result<Batch, Rejection> {
+        let Some(tag) = &self.tag else { return Ok(Batch::new()) };
+        let tag = hex::decode(tag).ok().filter(|tag| tag.len() == TAG_BYTES);
+        let tag =
+            tag.ok_or_else(|| Rejection::new(Code::Malformed, "a tag has 32 hexadecimal digits"))?;
+        let key = format!("{}/{}", record_key(job, &summed.label), summed.party);
+        Ok(Batch::new().put_record(SUM_TAG, &key, tag))
+    }
+}
+
+async fn add_last_bytes(vectors: &[BlobReader]) -> anyhow::Result<Tag> {
+    let mut sum = Tag::default();
+    for vector in vectors {
+        let len = vector.bulk().info().len;
+        sum = sum + decode(&vector.read(len.saturating_sub(TAG_BYTES as u64)..len).await?)?;
+    }
+    Ok(sum)
+}
+
+/// Returns the tag of a tagged attempt's sum.
+pub(super) async fn open(uploads: &[BlobReader], keys: &[BlobReader]) -> anyhow::Result<Tag> {
+    Ok(add_last_bytes(uploads).await? - add_last_bytes(keys).await?)
+}
+
+/// Returns the tag of an adopted sum, if all its members have sent one.
+pub(super) async fn adopt(
+    store: &Store,
+    (job, label): (&Hash, &Label),
+    members: usize,
+) -> anyhow::Result<Option<Tag>> {
+    let records = store.list_records(SUM_TAG, &format!("{}/", record_key(job, label))).await?;
+    let sum = records.iter().map(|(_, tag)| decode::<Tag>(tag)).sum::<Result<Tag, _>>()?;
+    Ok((records.len() == members).then_some(sum))
+}
+
+/// Returns the write that keeps a sum's tag with its result.
+pub(super) fn keep(aggregator: &Aggregator, job: &Hash, label: Label, tag: Option<Tag>) -> Batch {
+    let Some(tag) = tag else { return Batch::new() };
+    aggregator.newest_tags.lock().insert(*job, (label, tag));
+    Batch::new().put_record(SUM_TAG, &record_key(job, &label), encode(&tag))
+}
+
+/// Returns the bytes that precede a view with these results: none if no result has a tag.
+pub(super) async fn encode_for(
+    aggregator: &Aggregator,
+    job: &Hash,
+    results: &[Signed<ResultRecord>],
+) -> Answer<Vec<u8>> {
+    let newest = aggregator.newest_tags.lock().get(job).copied();
+    let mut tags = Vec::with_capacity(results.len());
+    for result in results {
+        let label = result.peek()?.label;
+        tags.push(match newest {
+            Some((known, tag)) if known == label => Some(tag),
+            _ => {
+                let record =
+                    aggregator.store().get_record(SUM_TAG, &record_key(job, &label)).await?;
+                record.as_deref().map(decode::<Tag>).transpose()?
+            }
+        });
+    }
+    Ok(if tags.iter().any(Option::is_some) { encode(&(TAGS_FIRST, tags)) } else { Vec::new() })
+}
