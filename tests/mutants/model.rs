@@ -1,4 +1,4 @@
-//! Searches every state of one `pad` round, with the real machines of three parties and two authorities.
+//! Searches every state of one `pad` round with `stateright`, on the real machines of three parties and two authorities.
 //!
 //! The aggregator is the adversary. It holds all messages, and sends any request that it can build from them, to anybody, in
 //! any order and any number of times. A role can crash after each step, and then loses its deferred writes.
@@ -6,9 +6,9 @@
 //! A transition runs one role until it sends a new message. This omits no behaviour: other roles cannot observe the steps in
 //! between, and the adversary never loses a message, so it can postpone them.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::hash::Hash;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex};
 
 use quorate_crypto::sum::Label;
 use quorate_protocols::machine::Output;
@@ -23,6 +23,7 @@ use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_tests::sim::lab::{LabSize, SumKind, bulk, context, stream};
 use quorate_tests::sim::scenario::size;
 use quorate_tests::sim::stage::{HonestSide, Submission, indicator};
+use stateright::{Checker as _, Model as _, Property};
 
 /// Roles are numbered with the parties first.
 const PARTIES: usize = 3;
@@ -134,9 +135,9 @@ struct Model {
     /// The next node, by node and move.
     steps: Vec<Vec<Option<NodeId>>>,
     /// The possible moves, by the messages that they are built from.
-    offers: [HashMap<Vec<MessageId>, Rc<[MoveId]>>; 3],
+    offers: [HashMap<Vec<MessageId>, Arc<[MoveId]>>; 3],
     /// A party's transitions, by the known abort certificates.
-    party_transitions: HashMap<(NodeId, Vec<MessageId>), Rc<[NodeId]>>,
+    party_transitions: HashMap<(NodeId, Vec<MessageId>), Arc<[NodeId]>>,
     attempts: HashMap<Label, u16>,
 }
 
@@ -148,26 +149,62 @@ pub(crate) struct Visited {
     pub(crate) opened_sets: usize,
 }
 
+/// The model as `stateright` sees it. An action is the state that it leads to.
+struct Round {
+    model: Mutex<Model>,
+    first: State,
+    invariants: Vec<Invariant>,
+}
+
+impl Round {
+    fn find_broken(&self, state: &State) -> Option<Invariant> {
+        let model = self.model.lock().unwrap();
+        let known = model.list_known(state);
+        self.invariants.iter().copied().find(|one| !model.holds(*one, &known))
+    }
+}
+
+impl stateright::Model for Round {
+    type State = State;
+    type Action = State;
+
+    fn init_states(&self) -> Vec<State> {
+        vec![self.first]
+    }
+
+    fn actions(&self, state: &State, actions: &mut Vec<State>) {
+        let mut model = self.model.lock().unwrap();
+        let known = model.list_known(state);
+        actions.extend(model.list_successors(state, &known));
+    }
+
+    fn next_state(&self, _: &State, next: State) -> Option<State> {
+        Some(next)
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        vec![Property::always("invariants", |round: &Self, state| {
+            round.find_broken(state).is_none()
+        })]
+    }
+}
+
 /// Searches breadth first. A violation comes with the shortest list of messages that leads to it.
 pub(crate) fn search(
     bound: Bound,
     invariants: &[Invariant],
 ) -> Result<Visited, (Invariant, Vec<String>)> {
-    let (mut model, first) = Model::new(bound);
-    let mut seen = HashSet::from([first]);
-    let mut queue = vec![(first, 0)];
-    let mut at = 0;
-    while let Some(&(state, _)) = queue.get(at) {
-        let known = model.list_known(&state);
-        if let Some(broken) = invariants.iter().find(|one| !model.holds(**one, &known)) {
-            return Err((*broken, model.trace(&queue, at)));
-        }
-        let unseen = model.list_successors(&state, &known).into_iter().filter(|s| seen.insert(*s));
-        queue.extend(unseen.map(|next| (next, at)));
-        at += 1;
+    let (model, first) = Model::new(bound);
+    let round = Round { model: Mutex::new(model), first, invariants: invariants.to_vec() };
+    let checker = round.checker().spawn_bfs().join();
+    let round = checker.model();
+    if let Some(path) = checker.discovery("invariants") {
+        let broken = round.find_broken(path.last_state()).unwrap();
+        return Err((broken, round.model.lock().unwrap().trace(&path.into_states())));
     }
+    let model = round.model.lock().unwrap();
     let keys = model.messages.iter().filter(|message| matches!(message, Sent::Key(_))).count();
-    Ok(Visited { states: queue.len(), opened_sets: keys / (ROLES - PARTIES) })
+    Ok(Visited { states: checker.unique_state_count(), opened_sets: keys / (ROLES - PARTIES) })
 }
 
 impl Model {
@@ -231,20 +268,18 @@ impl Model {
         known
     }
 
-    fn trace(&self, queue: &[(State, usize)], at: usize) -> Vec<String> {
-        if at == 0 {
-            return Vec::new();
-        }
-        let (state, parent) = queue[at];
-        let before = self.list_known(&queue[parent].0);
-        let new = self.list_known(&state).into_iter().filter(|id| !before.contains(id));
+    fn trace(&self, path: &[State]) -> Vec<String> {
+        let new = path.windows(2).flat_map(|step| {
+            let before = self.list_known(&step[0]);
+            self.list_known(&step[1]).into_iter().filter(move |id| !before.contains(id))
+        });
         let lines = new.map(|id| match &self.messages[id] {
             Sent::Header(header, _) => format!("{} submits for {:?}", header.party, header.label),
             Sent::Vote(vote, _) => format!("{} votes for {}", vote.authority, vote.freeze),
             Sent::Key(key) => format!("{} releases {}", key.authority, key.request),
             Sent::Certificate(abort, _) => format!("{} aborts {}", abort.authority, abort.attempt),
         });
-        self.trace(queue, parent).into_iter().chain(lines).collect()
+        lines.collect()
     }
 
     fn list_successors(&mut self, state: &State, known: &[MessageId]) -> Vec<State> {
@@ -266,11 +301,11 @@ impl Model {
             let transitions = if role >= PARTIES {
                 self.run_until_sent(node, &requests)
             } else if let Some(transitions) = self.party_transitions.get(&key) {
-                Rc::clone(transitions)
+                Arc::clone(transitions)
             } else {
                 let moves = self.offer(2, Self::list_party_moves, &certificates);
                 let transitions = self.run_until_sent(node, &moves);
-                self.party_transitions.insert(key, Rc::clone(&transitions));
+                self.party_transitions.insert(key, Arc::clone(&transitions));
                 transitions
             };
             for next in &*transitions {
@@ -282,12 +317,12 @@ impl Model {
         successors
     }
 
-    fn offer(&mut self, kind: usize, list: MoveLister, known: &[MessageId]) -> Rc<[MoveId]> {
+    fn offer(&mut self, kind: usize, list: MoveLister, known: &[MessageId]) -> Arc<[MoveId]> {
         if let Some(moves) = self.offers[kind].get(known) {
-            return Rc::clone(moves);
+            return Arc::clone(moves);
         }
-        let moves: Rc<[_]> = list(self, known).into_iter().map(|m| self.moves.number(m)).collect();
-        self.offers[kind].insert(known.to_vec(), Rc::clone(&moves));
+        let moves: Arc<[_]> = list(self, known).into_iter().map(|m| self.moves.number(m)).collect();
+        self.offers[kind].insert(known.to_vec(), Arc::clone(&moves));
         moves
     }
 
@@ -340,7 +375,7 @@ impl Model {
     }
 
     /// Returns the nodes in which a role, after any sequence of `moves`, has just sent a new message.
-    fn run_until_sent(&mut self, first: NodeId, moves: &[MoveId]) -> Rc<[NodeId]> {
+    fn run_until_sent(&mut self, first: NodeId, moves: &[MoveId]) -> Arc<[NodeId]> {
         let sent = self.nodes.values[first].sent.len();
         let (mut silent, mut found, mut at) = (vec![first], Vec::new(), 0);
         while let Some(&node) = silent.get(at) {
