@@ -2,17 +2,23 @@
 
 The builds run alternately. The figures are medians. Counting syncs requires strace.
 
-    versions.py target/release/quorate EARLIER/quorate [--repeats 5] [--only trees] [--json]
+Without an earlier build, the same build runs in its place, with parties that do not verify totals.
+
+    versions.py target/release/quorate [EARLIER/quorate] [--repeats 5] [--only trees] [--json]
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import select
 import shlex
+import socket
+import socketserver
 import statistics
 import sys
 import tempfile
+import threading
 from collections.abc import Callable
 from pathlib import Path
 
@@ -82,6 +88,34 @@ def prepare_trees(folder: Path) -> Workload:
 WORKLOADS = {"rounds": prepare_rounds, "mean": prepare_mean, "trees": prepare_trees}
 
 
+def without_tags(workload: Workload) -> Workload:
+    """Returns the job with parties to which the authority seems too old for verified totals."""
+
+    def run(services: Services) -> Run:
+        port = int(services.urls["authority"].rpartition(":")[2])
+
+        class HideRoute(socketserver.BaseRequestHandler):
+            def handle(self) -> None:
+                with socket.create_connection(("127.0.0.1", port)) as authority:
+                    peers = {self.request: authority, authority: self.request}
+                    while True:
+                        source = select.select(list(peers), [], [])[0][0]
+                        if not (data := source.recv(1 << 16)):
+                            return
+                        peers[source].sendall(data.replace(b"/tag-keys/", b"/not-here/"))
+
+        with socketserver.ThreadingTCPServer(("127.0.0.1", 0), HideRoute) as relay:
+            threading.Thread(target=relay.serve_forever, daemon=True).start()
+            services.routes["authority"] = f"http://127.0.0.1:{relay.server_address[1]}"
+            done = workload(services)
+            relay.shutdown()
+        if "cannot verify" not in (services.folder / "bank-0.log").read_text():
+            raise RuntimeError("the parties have verified their totals")
+        return done
+
+    return run
+
+
 def measure_cpu(binary: Path, workload: Workload) -> float:
     """Returns the CPU seconds of all roles for one job."""
     with (
@@ -111,20 +145,23 @@ def main() -> None:
     """Prints one line for each workload and measure."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("earlier", type=Path)
+    parser.add_argument("earlier", type=Path, nargs="?")
     parser.add_argument("--repeats", type=int, default=5)
     parser.add_argument("--only", choices=WORKLOADS, action="append")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
-    builds = {"earlier": args.earlier.resolve(), "this": args.binary.resolve()}
+    builds = {"earlier": (args.earlier or args.binary).resolve(), "this": args.binary.resolve()}
     for name in args.only or WORKLOADS:
         with tempfile.TemporaryDirectory() as folder:
             workload = WORKLOADS[name](Path(folder))
-            for unit, measure in MEASURES.items():
+            baseline = workload if args.earlier else without_tags(workload)
+            jobs = {"earlier": baseline, "this": workload}
+            measures = MEASURES if args.earlier else {"cpu_seconds": measure_cpu}
+            for unit, measure in measures.items():
                 runs: dict[str, list[float]] = {build: [] for build in builds}
                 for _ in range(args.repeats):
                     for build, binary in builds.items():
-                        runs[build].append(measure(binary, workload))
+                        runs[build].append(measure(binary, jobs[build]))
                         print(
                             f"{name}, {build}: {runs[build][-1]:.2f} {unit}",
                             file=sys.stderr,
