@@ -1,6 +1,7 @@
 //! Implements a party's rows as blocks, which learners load one at a time. The blocks of a large table stay on disk.
 
 use std::borrow::Cow;
+use std::ops::Range;
 use std::sync::OnceLock;
 
 use quorate_protocols::model::ModelState;
@@ -77,35 +78,43 @@ impl RowBlocks {
         (self.kept, self.counted) = (Some(kept), counted);
     }
 
-    fn load(&self, block: usize) -> Result<Dataset, LearnError> {
-        let labels =
-            self.interleave(core::slice::from_ref(&self.labels), block, u32::from_le_bytes)?;
-        let numeric = self.interleave(&self.numbers, block, f64::from_le_bytes)?;
-        let levels = self.interleave(&self.levels, block, u32::from_le_bytes)?;
-        let data = Dataset { rows: labels.len(), numeric, levels, labels };
-        Ok(match &self.kept {
-            Some(kept) => data.select(&kept[block]),
-            None => data,
-        })
-    }
-
-    /// Returns the values of one block, row by row.
-    fn interleave<T, const N: usize>(
+    /// Returns the values of one column in every `step`th row of a block, from row `first` on.
+    fn read<T, const N: usize>(
         &self,
-        columns: &[Vec<Piece>],
-        block: usize,
+        (column, block): (&[Piece], usize),
+        (first, step): (usize, usize),
         decode: impl Fn([u8; N]) -> T,
     ) -> Result<Vec<T>, LearnError> {
-        let pieces = columns.iter().map(|column| self.scratch.load(&column[block]));
-        let pieces = pieces.collect::<Result<Vec<_>, _>>().map_err(|source| {
+        let bytes = self.scratch.load(&column[block]).map_err(|source| {
             let path = format!("the table's scratch file in {}", std::env::temp_dir().display());
             LearnError::Io { path, source }
         })?;
-        let columns: Vec<&[[u8; N]]> = pieces.iter().map(|bytes| bytes.as_chunks().0).collect();
-        let rows = columns.first().map_or(0, |column| column.len());
-        let mut values = Vec::with_capacity(rows * columns.len());
-        (0..rows).for_each(|row| values.extend(columns.iter().map(|column| decode(column[row]))));
-        Ok(values)
+        let values: &[[u8; N]] = bytes.as_chunks().0;
+        Ok(match (&self.kept, step) {
+            (None, 1) => values.iter().copied().map(decode).collect(),
+            (None, _) => values.iter().skip(first).step_by(step).copied().map(decode).collect(),
+            (Some(kept), _) => kept[block]
+                .iter()
+                .skip(first)
+                .step_by(step)
+                .map(|row| decode(values[*row]))
+                .collect(),
+        })
+    }
+
+    /// As [`Self::read`], for all columns.
+    fn load(&self, block: usize, rows: (usize, usize)) -> Result<Dataset, LearnError> {
+        let labels = self.read((&self.labels, block), rows, u32::from_le_bytes)?;
+        let numbers =
+            self.numbers.iter().map(|own| self.read((own, block), rows, f64::from_le_bytes));
+        let levels =
+            self.levels.iter().map(|own| self.read((own, block), rows, u32::from_le_bytes));
+        Ok(Dataset {
+            rows: labels.len(),
+            numeric: interleave(numbers)?,
+            levels: interleave(levels)?,
+            labels,
+        })
     }
 
     /// Returns every `step`th row.
@@ -115,12 +124,7 @@ impl RowBlocks {
         all.numeric.reserve_exact(rows * self.numbers.len());
         all.levels.reserve_exact(rows * self.levels.len());
         for (block, size) in self.sizes.iter().enumerate() {
-            let mut own = self.load(block)?;
-            if step > 1 {
-                let first = start.next_multiple_of(step) - start;
-                own = own.select(&(first..*size).step_by(step).collect::<Vec<_>>());
-            }
-            all.append(own);
+            all.append(self.load(block, (start.next_multiple_of(step) - start, step))?);
             start += size;
         }
         Ok(all)
@@ -181,42 +185,116 @@ impl<'a> BlockSource<'a> {
         }
     }
 
-    fn load(self, block: usize) -> Result<Cow<'a, Dataset>, LearnError> {
-        let data = match self {
-            Self::Whole(data) => data,
-            Self::Stored(rows) => return rows.load(block).map(Cow::Owned),
-        };
-        let size = count_block_rows(data.count_columns());
-        let rows = block * size..data.rows.min((block + 1) * size);
-        Ok(match rows.len() == data.rows {
-            true => Cow::Borrowed(data),
-            false => Cow::Owned(data.select(&rows.collect::<Vec<_>>())),
-        })
-    }
-
-    /// Returns the result of each block, given its number and rows.
+    /// Returns the result of each block.
     pub(super) fn map<T: Send>(
         self,
-        work: impl Fn(usize, &Dataset) -> Result<T, LearnError> + Sync,
+        work: impl Fn(BlockView<'a>) -> Result<T, LearnError> + Sync,
     ) -> Result<Vec<T>, LearnError> {
         let blocks = 0..self.list_sizes().len();
-        on_all_cores(blocks, |block| work(block, &*self.load(block)?)).into_iter().collect()
+        on_all_cores(blocks, |number| work(BlockView { source: self, number }))
+            .into_iter()
+            .collect()
     }
 
     /// Returns the sum of what the blocks add to `len` words.
     pub(super) fn sum(
         self,
         len: usize,
-        add: impl Fn(usize, &Dataset, &mut [i64]) -> Result<(), LearnError> + Sync,
+        add: impl Fn(BlockView<'a>, &mut [i64]) -> Result<(), LearnError> + Sync,
     ) -> Result<Vec<i64>, LearnError> {
         let fault = OnceLock::new();
-        let sum = sum_on_cores(0..self.list_sizes().len(), len, |words, block| {
-            if let Err(error) = self.load(block).and_then(|data| add(block, &data, words)) {
+        let sum = sum_on_cores(0..self.list_sizes().len(), len, |words, number| {
+            if let Err(error) = add(BlockView { source: self, number }, words) {
                 _ = fault.set(error);
             }
         });
         fault.into_inner().map_or(Ok(sum), Err)
     }
+}
+
+/// One block, which can be read as a whole or by columns. A column fits the cache of a processor.
+#[derive(Clone, Copy)]
+pub(super) struct BlockView<'a> {
+    source: BlockSource<'a>,
+    pub(super) number: usize,
+}
+
+impl<'a> BlockView<'a> {
+    fn find_rows(self, data: &Dataset) -> Range<usize> {
+        let size = count_block_rows(data.count_columns());
+        self.number * size..data.rows.min((self.number + 1) * size)
+    }
+
+    pub(super) fn load(self) -> Result<Cow<'a, Dataset>, LearnError> {
+        Ok(match self.source {
+            BlockSource::Stored(rows) => Cow::Owned(rows.load(self.number, (0, 1))?),
+            BlockSource::Whole(data) if self.find_rows(data).len() == data.rows => {
+                Cow::Borrowed(data)
+            }
+            BlockSource::Whole(data) => {
+                Cow::Owned(data.select(&self.find_rows(data).collect::<Vec<_>>()))
+            }
+        })
+    }
+
+    /// Returns whether a row has so many numbers and levels.
+    pub(super) const fn has_shape(self, numbers: usize, levels: usize) -> bool {
+        match self.source {
+            BlockSource::Stored(rows) => {
+                rows.numbers.len() == numbers && rows.levels.len() == levels
+            }
+            BlockSource::Whole(data) => {
+                data.numeric.len() == numbers * data.rows && data.levels.len() == levels * data.rows
+            }
+        }
+    }
+
+    /// Returns the value at one place of each row, among the `values` of all rows of `data`.
+    fn pick<T: Copy>(self, data: &Dataset, values: &[T], place: usize) -> Vec<T> {
+        let width = values.len() / data.rows;
+        self.find_rows(data).map(|row| values[row * width + place]).collect()
+    }
+
+    pub(super) fn read_numbers(self, place: usize) -> Result<Vec<f64>, LearnError> {
+        match self.source {
+            BlockSource::Stored(rows) => {
+                rows.read((&rows.numbers[place], self.number), (0, 1), f64::from_le_bytes)
+            }
+            BlockSource::Whole(data) => Ok(self.pick(data, &data.numeric, place)),
+        }
+    }
+
+    pub(super) fn read_levels(self, place: usize) -> Result<Vec<u32>, LearnError> {
+        match self.source {
+            BlockSource::Stored(rows) => {
+                rows.read((&rows.levels[place], self.number), (0, 1), u32::from_le_bytes)
+            }
+            BlockSource::Whole(data) => Ok(self.pick(data, &data.levels, place)),
+        }
+    }
+
+    /// Returns the rows with only their labels and the numbers at these places.
+    pub(super) fn read_labelled(self, numbers: &[usize]) -> Result<Dataset, LearnError> {
+        let labels = match self.source {
+            BlockSource::Stored(rows) => {
+                rows.read((&rows.labels, self.number), (0, 1), u32::from_le_bytes)?
+            }
+            BlockSource::Whole(data) => self.pick(data, &data.labels, 0),
+        };
+        let numeric = interleave(numbers.iter().map(|place| self.read_numbers(*place)))?;
+        Ok(Dataset { rows: labels.len(), numeric, levels: Vec::new(), labels })
+    }
+}
+
+/// Returns the values of these columns, row by row.
+fn interleave<T: Copy>(
+    columns: impl Iterator<Item = Result<Vec<T>, LearnError>>,
+) -> Result<Vec<T>, LearnError> {
+    let columns = columns.collect::<Result<Vec<_>, _>>()?;
+    let rows = columns.first().map_or(0, Vec::len);
+    let mut values = Vec::with_capacity(rows * columns.len());
+    (0..rows).for_each(|row| values.extend(columns.iter().map(|column| column[row])));
+    Ok(values)
 }
 
 impl Dataset {

@@ -21,7 +21,7 @@ use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{Column, Schema, Workload, WorkloadKind};
 
 use super::LearnError;
-use super::blocks::{BlockSource, RowBlocks, deal_rows};
+use super::blocks::{BlockSource, BlockView, RowBlocks, deal_rows};
 use super::data::{ColumnReader, Dataset, UnusableValues};
 use super::positive::doubt_labels;
 use super::roles::{find_date_column, find_newest, list_dates};
@@ -247,8 +247,8 @@ pub(crate) fn key(parts: &[&[u8]]) -> u64 {
 type HashedRows = (Vec<u64>, Vec<bool>);
 
 pub(super) fn hash_rows(read: &TableRead, seed: &[u8; 32]) -> Result<HashedRows, LearnError> {
-    let hash = |_, data: &Dataset| {
-        let mut content = Vec::new();
+    let hash = |block: BlockView<'_>| {
+        let (data, mut content) = (block.load()?, Vec::new());
         let keys = (0..data.rows).map(|row| key(&[seed, data.encode_row(row, &mut content)]));
         Ok(keys.collect::<Vec<u64>>())
     };

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use quorate_protocols::workload::{Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema};
 
 use super::LearnError;
+use super::blocks::BlockView;
 use super::data::{Dataset, NOT_COUNTED};
 use crate::table::{CellValue, Table, TimePart, meaning, name_key};
 
@@ -59,6 +60,12 @@ fn list_roles(schema: &Schema) -> Vec<Option<&ColumnRole>> {
     numbers.map(|column| column.role()).collect()
 }
 
+/// Returns the rows of a block as [`keep_role_columns`] describes them.
+pub(super) fn read_roles(block: BlockView<'_>, schema: &Schema) -> Result<Dataset, LearnError> {
+    let roles = list_roles(schema);
+    block.read_labelled(&Vec::from_iter((0..roles.len()).filter(|at| roles[*at].is_some())))
+}
+
 impl Dataset {
     /// Returns each row's value for the last role that `is_wanted`, or `None` if the schema has no such role.
     fn list_values(
@@ -107,13 +114,6 @@ impl Dataset {
         }
         let levels: Vec<usize> = (0..self.levels.len() / self.rows.max(1)).collect();
         Cow::Owned(self.with_columns(&numbers, &levels))
-    }
-
-    /// Returns the rows as [`keep_role_columns`] describes them.
-    pub(super) fn keep_roles(&self, schema: &Schema) -> Self {
-        let roles = list_roles(schema);
-        let numbers: Vec<usize> = (0..roles.len()).filter(|at| roles[*at].is_some()).collect();
-        self.with_columns(&numbers, &[])
     }
 
     /// Returns for each row whether its validation date is `first` or later. Rows without a date are used for training.

@@ -9,19 +9,21 @@ use quorate_protocols::payload::pair;
 use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
 use serde::{Deserialize, Serialize};
 
-use super::super::data::{Dataset, NOT_COUNTED, weigh_once};
+use super::super::LearnError;
+use super::super::data::{NOT_COUNTED, weigh_once};
 use super::super::roles::{ONE_ROW, weigh};
-use super::BinnedRows;
 use super::descent::{BinnedColumn, Descent};
 use super::histogram::SortedRows;
+use super::placed::PlacedBlock;
 use super::plan::{NodeRequest, PlanStep, RoundPlan};
-use super::slopes::{RowSlopes, compute_slopes, is_seen};
+use super::slopes::{RowSlopes, compute_slopes, extend_key, is_seen};
+use super::{find_bin, missing_place};
 
 /// Bits below a second derivative that count rows, if a cell of sealed trees has two words.
 pub(super) const ROW_BITS: u32 = 21;
 
 /// Training rows or validation rows, with what they need not compute again in every round.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct BinnedBlock {
     columns: Arc<[BinnedColumn]>,
     labels: Vec<u32>,
@@ -48,39 +50,62 @@ pub(super) fn list_all_cells(spec: &BoostSpec, boost: &Boost) -> HistogramLayout
 type RowWords<const W: usize> = (Vec<[i64; W]>, Vec<bool>);
 
 impl BinnedBlock {
-    /// Returns some `rows` of `data`, whose bins are `binned`, with the scores `base`. `columns` are the cells of all columns.
-    #[expect(clippy::cast_possible_truncation, reason = "a cell is below the width of its column")]
+    /// Puts the rows into the bins of `boost`. `columns` are the cells of all columns.
     pub(super) fn new(
-        (spec, columns, base): (&BoostSpec, &[ColumnCells], i64),
-        (data, binned, keys): (&Dataset, &BinnedRows, &[u64]),
-        rows: &[usize],
-    ) -> Self {
+        rows: &PlacedBlock<'_>,
+        boost: &Boost,
+        columns: &[ColumnCells],
+    ) -> Result<Self, LearnError> {
+        let (spec, labels, mut cuts) = (rows.spec, rows.roles.labels.clone(), boost.cuts.iter());
+        let mut keys = if spec.pair_bits == 0 {
+            Vec::new()
+        } else {
+            labels.iter().map(|label| extend_key(0, *label)).collect()
+        };
+        let bin = |own: &ColumnCells| {
+            let mut values = rows.read_places(own.column)?;
+            if own.bins.is_some() {
+                let (cuts, missing) =
+                    (cuts.next().ok_or(LearnError::State)?, (missing_place(spec), spec.bins));
+                values.iter_mut().for_each(|value| *value = find_bin(cuts, *value, missing));
+            }
+            keys.iter_mut().zip(&values).for_each(|(key, value)| *key = extend_key(*key, *value));
+            Ok(BinnedColumn::new(&values, own.width))
+        };
+        let columns = columns.iter().map(bin).collect::<Result<_, LearnError>>()?;
+        let weights = match spec.schema.find_weight() {
+            Some(_) => {
+                rows.roles.weigh_labels(&rows.role_schema).map(|(_, weight)| weight).collect()
+            }
+            None => Vec::new(),
+        };
+        Ok(Self {
+            columns,
+            scores: vec![boost.base; labels.len() * spec.outputs()],
+            labels,
+            weights,
+            keys,
+            ..Self::default()
+        })
+    }
+
+    /// Returns the rows that are `kept`, of a block that no round has used.
+    pub(super) fn select(&self, kept: impl Iterator<Item = bool>) -> Self {
         fn select<T: Copy>(all: &[T], rows: &[usize]) -> Vec<T> {
             if all.is_empty() { Vec::new() } else { rows.iter().map(|row| all[*row]).collect() }
         }
-        let gather = |own: &ColumnCells| {
-            let values = rows.iter().map(|row| binned.values[row * binned.columns + own.column]);
-            // The last cell holds the missing values.
-            let cells = values.map(|value| usize::from(value).min(own.width - 1));
-            if BinnedColumn::is_narrow(own.width) {
-                BinnedColumn::Narrow(cells.map(|cell| cell as u8).collect())
-            } else {
-                BinnedColumn::Wide(cells.map(|cell| cell as u16).collect())
-            }
-        };
-        let weights: Vec<i64> = match spec.schema.find_weight() {
-            Some(_) => data.weigh_labels(&spec.schema).map(|(_, weight)| weight).collect(),
-            None => Vec::new(),
-        };
+        let rows = Vec::from_iter(kept.enumerate().filter(|row| row.1).map(|row| row.0));
+        let columns = self.columns.iter().map(|column| match column {
+            BinnedColumn::Narrow(cells) => BinnedColumn::Narrow(select(cells, &rows)),
+            BinnedColumn::Wide(cells) => BinnedColumn::Wide(select(cells, &rows)),
+        });
         Self {
-            columns: columns.iter().map(gather).collect(),
-            labels: select(&data.labels, rows),
-            weights: select(&weights, rows),
-            keys: select(keys, rows),
-            scores: vec![base; rows.len() * spec.outputs()],
-            best_scores: Vec::new(),
-            slopes: BTreeMap::new(),
-            samples: BTreeMap::new(),
+            columns: columns.collect(),
+            labels: select(&self.labels, &rows),
+            weights: select(&self.weights, &rows),
+            keys: select(&self.keys, &rows),
+            scores: self.scores[..self.scores.len() / self.rows().max(1) * rows.len()].to_vec(),
+            ..Self::default()
         }
     }
 
@@ -107,7 +132,7 @@ impl BinnedBlock {
         })
     }
 
-    pub(super) fn find_leaves(&self, descent: &Descent) -> Vec<u16> {
+    pub(super) fn find_leaves(&self, descent: &Descent) -> BinnedColumn {
         descent.find_leaves(&self.columns, self.rows())
     }
 
@@ -129,7 +154,7 @@ impl BinnedBlock {
         sums: &mut [Vec<[i64; W]>],
     ) {
         let (spec, outputs) = (plan.spec, plan.spec.outputs());
-        let (mut reached, mut leaves) = (Vec::new(), BTreeMap::<usize, Vec<u16>>::new());
+        let (mut reached, mut leaves) = (Vec::new(), BTreeMap::<usize, BinnedColumn>::new());
         let mut words = BTreeMap::<(u32, usize), RowWords<W>>::new();
         for step in &plan.steps {
             match step {
@@ -163,20 +188,17 @@ impl BinnedBlock {
                     let leaves = leaves
                         .remove(&request.tree)
                         .unwrap_or_else(|| self.find_leaves(&plan.descents[&request.tree]));
-                    let sample = self.samples.get(iteration).unwrap_or(is_entered);
-                    let (nodes, places) = (request.count_histograms(spec), places.as_slice());
-                    let left_out = u32::try_from(nodes).unwrap_or(u32::MAX);
-                    let find_place = |((leaf, is_entered), is_sampled): ((&u16, &bool), &bool)| {
-                        let place = places[usize::from(*leaf)];
-                        select_unpredictable(is_entered & is_sampled, place, left_out)
+                    let masks = [&*is_entered, self.samples.get(iteration).unwrap_or(is_entered)];
+                    let nodes = (places.as_slice(), request.count_histograms(spec));
+                    let rows = match leaves {
+                        BinnedColumn::Narrow(leaves) => {
+                            SortedRows::new(leaves, masks.map(Vec::as_slice), nodes, words)
+                        }
+                        BinnedColumn::Wide(leaves) => {
+                            SortedRows::new(leaves, masks.map(Vec::as_slice), nodes, words)
+                        }
                     };
-                    let rows = leaves.iter().zip(&*is_entered).zip(sample);
-                    let places: Vec<u32> = rows.map(find_place).collect();
-                    self.count(
-                        request,
-                        &SortedRows::new(&places, nodes, words),
-                        &mut sums[*number],
-                    );
+                    self.count(request, &rows, &mut sums[*number]);
                 }
             }
         }
@@ -250,10 +272,21 @@ impl BinnedBlock {
     }
 }
 
-fn add_values(scores: &mut [i64], (tree, outputs): (usize, usize), leaves: &[u16], values: &[i64]) {
-    let add = |(score, leaf): (&mut i64, &u16)| *score += values[usize::from(*leaf)];
-    match outputs {
-        1 => scores.iter_mut().zip(leaves).for_each(add),
-        _ => scores.iter_mut().skip(tree % outputs).step_by(outputs).zip(leaves).for_each(add),
+fn add_values(
+    scores: &mut [i64],
+    (tree, outputs): (usize, usize),
+    leaves: &BinnedColumn,
+    values: &[i64],
+) {
+    if let (1, BinnedColumn::Narrow(leaves)) = (outputs, leaves) {
+        // Every byte is an index within these bounds.
+        let mut padded = [0; 256];
+        padded[..values.len()].copy_from_slice(values);
+        return scores
+            .iter_mut()
+            .zip(leaves)
+            .for_each(|(score, leaf)| *score += padded[usize::from(*leaf)]);
     }
+    let rows = scores.iter_mut().skip(tree % outputs).step_by(outputs).enumerate();
+    rows.for_each(|(row, score)| *score += values[usize::from(leaves.get(row))]);
 }

@@ -18,8 +18,7 @@ use super::descent::Descent;
 use super::histogram::{SPARE_CELLS, add};
 use super::placed::{PlacedBlock, choose_held_out};
 use super::plan::{BlockProgress, NodeRequest, RoundPlan, list_values};
-use super::slopes::keys;
-use super::{BinnedRows, SCORE_UNIT, leanings, trees};
+use super::{SCORE_UNIT, leanings, trees};
 use crate::cores::{count_workers, fold_on_cores, on_all_cores, sum_on_cores};
 
 /// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
@@ -110,7 +109,9 @@ impl Booster {
             BoostStep::Cells => {
                 let len =
                     boost.cuts.len() * spec.sketched_classes() * spec.cells_of_number() as usize;
-                own.sum_placed((spec, rows), len, |block, cells| block.add_cells(boost, cells))
+                own.sum_placed((spec, rows), len, |block, held_out, cells| {
+                    block.add_cells((boost, held_out), cells)
+                })
             }
             BoostStep::Level(_) | BoostStep::Last => own.sums(spec, boost, rows),
         }?;
@@ -123,12 +124,12 @@ impl Booster {
         &mut self,
         (spec, rows): (&BoostSpec, BlockSource<'_>),
         len: usize,
-        add: impl Fn(&PlacedBlock<'_>, &mut [i64]) + Sync,
+        add: impl Fn(&PlacedBlock<'_>, &[bool], &mut [i64]) -> Result<(), LearnError> + Sync,
     ) -> Result<Vec<i64>, LearnError> {
-        let words = rows.sum(len + 1, |block, data, words| {
-            add(&PlacedBlock::new(spec, data, &self.held_out[block])?, &mut words[..len]);
-            words[len] += count_rows(spec, data).cast_signed();
-            Ok(())
+        let words = rows.sum(len + 1, |block, words| {
+            let placed = PlacedBlock::new(spec, block)?;
+            words[len] += placed.count_rows().cast_signed();
+            add(&placed, &self.held_out[block.number], &mut words[..len])
         })?;
         let (counted, words) = split_count(words);
         self.counted = counted;
@@ -138,9 +139,9 @@ impl Booster {
     fn sketch(&mut self, spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<i64>, LearnError> {
         let len = to_len(spec.sketch_cells())?;
         let of_target = len - to_len(spec.target_cells())?;
-        self.sum_placed((spec, rows), len, |block, words| {
+        self.sum_placed((spec, rows), len, |block, held_out, words| {
             let (cells, targets) = words.split_at_mut(of_target);
-            block.add_sketch(cells, targets);
+            block.add_sketch(held_out, cells, targets)
         })
     }
 
@@ -180,25 +181,21 @@ impl Booster {
             return Ok(layout);
         }
         let held_out = core::mem::take(&mut self.held_out);
-        let blocks = rows.map(|block, data| {
-            let binned = BinnedRows::new(spec, boost, data)?;
-            let keys = if spec.pair_bits == 0 { Vec::new() } else { keys(&binned, data) };
-            let (held_out, all) = (&held_out[block], 0..data.rows);
-            let select = |rows: &[usize]| {
-                let all = (data, &binned, keys.as_slice());
-                (!rows.is_empty())
-                    .then(|| BinnedBlock::new((spec, &layout.columns, boost.base), all, rows))
-            };
-            let [training, validation] = if spec.is_sealed() && spec.held_out_permille > 0 {
+        let blocks = rows.map(|block| {
+            let (placed, held_out) = (PlacedBlock::new(spec, block)?, &held_out[block.number]);
+            let both = BinnedBlock::new(&placed, boost, &layout.columns)?;
+            let kept = |side: bool| held_out.iter().map(move |own| *own == side);
+            let [training, validation] = if spec.held_out_permille == 0 {
+                [Some(both), None]
+            } else if spec.is_sealed() {
                 // Both sides work on all rows, or the time of an upload would show how many are validation rows.
-                let both = select(&all.collect::<Vec<_>>());
-                let kept = |side: bool| held_out.iter().map(move |own| *own == side);
-                [false, true].map(|side| both.as_ref().map(|both| both.mask(kept(side))))
+                [false, true].map(|side| Some(both.mask(kept(side))))
             } else {
-                let (out, seen): (Vec<usize>, Vec<usize>) = all.partition(|row| held_out[*row]);
-                [select(&seen), select(&out)]
+                [false, true].map(|side| Some(both.select(kept(side))))
             };
-            Ok((training, validation, count_rows(spec, data)))
+            let [training, validation] =
+                [training, validation].map(|own| own.filter(|own| own.rows() > 0));
+            Ok((training, validation, placed.count_rows()))
         })?;
         self.counted = blocks.iter().map(|(.., counted)| counted).sum();
         for (training, validation, _) in blocks {
@@ -329,12 +326,6 @@ impl Booster {
 
 fn to_len(words: u64) -> Result<usize, LearnError> {
     usize::try_from(words).map_err(|_| LearnError::State)
-}
-
-/// Returns what a block adds to the row count. Beside the plain count of sealed trees, the weighted one would reveal the exact size
-/// of a class.
-fn count_rows(spec: &BoostSpec, data: &Dataset) -> u64 {
-    if spec.is_sealed() { data.count() as u64 } else { data.count_weighted(&spec.schema) }
 }
 
 /// Returns the loss of a row with these scores and, unless the target is a number, the log-odds of each output.

@@ -24,8 +24,9 @@ use super::super::shards::RowTask;
 use super::block::{BinnedBlock, list_all_cells};
 use super::descent::Descent;
 use super::learner::explain;
+use super::placed::PlacedBlock;
+use super::trees;
 use super::xgboost::write_xgboost;
-use super::{BinnedRows, trees};
 use crate::result_file::replace_file;
 
 /// The number of one party's own rows in each leaf of a model of sealed trees.
@@ -52,16 +53,16 @@ pub(in super::super) fn count_leaf_rows(
     rows: BlockSource<'_>,
 ) -> Result<Vec<i64>, LearnError> {
     let trees = boost.chosen(spec);
-    let columns = &list_all_cells(spec, boost).columns;
-    rows.sum(trees.iter().map(|tree| tree.nodes.len()).sum(), |_, data, mut counts| {
-        let data = data.counted();
-        let (binned, all) =
-            (BinnedRows::new(spec, boost, &data)?, (0..data.rows).collect::<Vec<_>>());
-        let block = BinnedBlock::new((spec, columns, 0), (&data, &binned, &[]), &all);
+    let (spec, columns) =
+        (&*spec.with_precision_for(&boost.cuts), &list_all_cells(spec, boost).columns);
+    rows.sum(trees.iter().map(|tree| tree.nodes.len()).sum(), |block, mut counts| {
+        let placed = PlacedBlock::new(spec, block)?;
+        let block = BinnedBlock::new(&placed, boost, columns)?;
         for tree in trees {
             let own = counts.split_off_mut(..tree.nodes.len()).ok_or(LearnError::State)?;
-            for leaf in block.find_leaves(&Descent::new(tree, columns)) {
-                *own.get_mut(usize::from(leaf)).ok_or(LearnError::State)? += 1;
+            let leaves = block.find_leaves(&Descent::new(tree, columns));
+            for (row, (_, once)) in placed.roles.weighted_labels().enumerate() {
+                *own.get_mut(usize::from(leaves.get(row))).ok_or(LearnError::State)? += once;
             }
         }
         Ok(())

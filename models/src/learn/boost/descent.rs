@@ -7,7 +7,7 @@ use quorate_protocols::model::{BoostSplit, BoostTree};
 use quorate_protocols::workload::ColumnCells;
 use serde::{Deserialize, Serialize};
 
-/// The cell of each row among those of one column.
+/// The cell of each row among those of one column, or its node in a tree.
 #[derive(Serialize, Deserialize)]
 pub(super) enum BinnedColumn {
     Narrow(#[serde(with = "serde_bytes")] Vec<u8>),
@@ -15,6 +15,16 @@ pub(super) enum BinnedColumn {
 }
 
 impl BinnedColumn {
+    /// Returns these values as cells of a column of this `width`. The last cell holds the missing values.
+    #[expect(clippy::cast_possible_truncation, reason = "a cell is below the width of its column")]
+    pub(super) fn new(values: &[u32], width: usize) -> Self {
+        let cells = values.iter().map(|value| (*value).min(width as u32 - 1));
+        match Self::is_narrow(width) {
+            true => Self::Narrow(cells.map(|cell| cell as u8).collect()),
+            false => Self::Wide(cells.map(|cell| cell as u16).collect()),
+        }
+    }
+
     pub(super) const fn is_narrow(cells: usize) -> bool {
         cells < 256
     }
@@ -72,14 +82,15 @@ impl Descent {
     }
 
     /// Returns the leaf of each row.
-    pub(super) fn find_leaves(&self, columns: &[BinnedColumn], rows: usize) -> Vec<u16> {
+    pub(super) fn find_leaves(&self, columns: &[BinnedColumn], rows: usize) -> BinnedColumn {
         let mut upper = vec![0u8; rows];
         move_rows(&self.0, columns, &mut upper);
-        let mut leaves: Vec<u16> = upper.into_iter().map(u16::from).collect();
-        if self.0.len() > usize::from(u8::MAX) {
-            self.move_below(columns, &mut leaves);
+        if BinnedColumn::is_narrow(self.0.len()) {
+            return BinnedColumn::Narrow(upper);
         }
-        leaves
+        let mut leaves: Vec<u16> = upper.into_iter().map(u16::from).collect();
+        self.move_below(columns, &mut leaves);
+        BinnedColumn::Wide(leaves)
     }
 
     /// Moves the rows through the splits that [`move_rows`] leaves out.

@@ -1,6 +1,7 @@
 //! Implements the counting of a block's rows in the histograms of some nodes of a tree.
 
 use core::cell::Cell;
+use core::hint::select_unpredictable;
 use core::ops::Range;
 
 /// Cells that must follow the last histogram. Every byte is then an index within the bounds, and needs no check.
@@ -11,36 +12,52 @@ const LANES: usize = 4;
 
 /// Rows with their words, sorted by node. The cells of one node and four columns fit the first cache of a processor.
 pub(super) struct SortedRows<const W: usize> {
-    rows: Vec<u32>,
+    rows: Vec<u16>,
     words: Vec<[i64; W]>,
     /// The rows of each node.
     nodes: Vec<Range<usize>>,
 }
 
 impl<const W: usize> SortedRows<W> {
-    /// Sorts the rows by their `places` among so many `nodes`. Rows with the place `nodes` are left out.
+    /// Sorts the rows that both `masks` keep, given their `leaves` and each leaf's place among so many `nodes`. Rows with the place
+    /// `nodes` are left out.
     #[expect(clippy::cast_possible_truncation, reason = "a block has few rows")]
-    pub(super) fn new(places: &[u32], nodes: usize, words: &[[i64; W]]) -> Self {
-        let mut next = vec![[0; LANES]; nodes + 1];
-        visit_lanes(places, |_, place, lane| next[place][lane] += 1);
-        let mut end = 0;
-        for count in next.as_flattened_mut() {
-            (*count, end) = (end, end + *count);
+    pub(super) fn new<L: Copy + Default + Into<usize> + TryFrom<usize>>(
+        mut leaves: Vec<L>,
+        masks: [&[bool]; 2],
+        (places, nodes): (&[u32], usize),
+        words: &[[i64; W]],
+    ) -> Self {
+        let spare = L::try_from(places.len()).unwrap_or_default();
+        for (leaf, (one, other)) in leaves.iter_mut().zip(masks[0].iter().zip(masks[1])) {
+            *leaf = select_unpredictable(one & other, *leaf, spare);
         }
-        let ranges = next.windows(2).map(|pair| pair[0][0] as usize..pair[1][0] as usize).collect();
-        let (mut order, kept) = (vec![0; places.len()], next[nodes][0] as usize);
-        visit_lanes(places, |row, place, lane| {
-            let at: &mut u32 = &mut next[place][lane];
-            order[*at as usize] = row as u32;
+        let mut next = vec![[0u32; LANES]; places.len() + 1];
+        visit_lanes(&leaves, |_, leaf, lane| next[leaf][lane] += 1);
+        let mut by_place: Vec<(usize, usize)> =
+            places.iter().map(|place| *place as usize).chain([nodes]).zip(0..).collect();
+        by_place.sort_unstable();
+        let (mut end, mut ranges) = (0, vec![0..0; nodes + 1]);
+        for own in by_place.chunk_by(|a, b| a.0 == b.0) {
+            let start = end;
+            for (_, leaf) in own {
+                next[*leaf].iter_mut().for_each(|count| (*count, end) = (end, end + *count));
+            }
+            ranges[own[0].0] = start as usize..end as usize;
+        }
+        let mut order = vec![0u16; leaves.len()];
+        visit_lanes(&leaves, |row, leaf, lane| {
+            let at = &mut next[leaf][lane];
+            order[*at as usize] = row as u16;
             *at += 1;
         });
-        order.truncate(kept);
-        let words = order.iter().map(|row| words[*row as usize]).collect();
+        order.truncate(ranges.pop().map_or(0, |left_out| left_out.start));
+        let words = order.iter().map(|row| words[usize::from(*row)]).collect();
         Self { rows: order, words, nodes: ranges }
     }
 
     /// Returns the rows of each node, and their words.
-    fn list_nodes(&self) -> impl Iterator<Item = (&[u32], &[[i64; W]])> {
+    fn list_nodes(&self) -> impl Iterator<Item = (&[u16], &[[i64; W]])> {
         self.nodes.iter().map(|own| (&self.rows[own.clone()], &self.words[own.clone()]))
     }
 
@@ -101,18 +118,18 @@ impl<const W: usize> SortedRows<W> {
     }
 }
 
-/// Visits each row with its place and its lane.
+/// Visits each row with its leaf and its lane.
 #[inline(always)]
-fn visit_lanes(places: &[u32], mut visit: impl FnMut(usize, usize, usize)) {
-    let len = places.len().div_ceil(LANES);
+fn visit_lanes<L: Copy + Into<usize>>(leaves: &[L], mut visit: impl FnMut(usize, usize, usize)) {
+    let len = leaves.len() / LANES;
+    let [a, b, c, d]: [&[L]; LANES] = core::array::from_fn(|lane| &leaves[lane * len..][..len]);
     for first in 0..len {
-        for lane in 0..LANES {
-            let row = lane * len + first;
-            if let Some(place) = places.get(row) {
-                visit(row, *place as usize, lane);
-            }
-        }
+        visit(first, a[first].into(), 0);
+        visit(len + first, b[first].into(), 1);
+        visit(2 * len + first, c[first].into(), 2);
+        visit(3 * len + first, d[first].into(), 3);
     }
+    (LANES * len..leaves.len()).for_each(|row| visit(row, leaves[row].into(), LANES - 1));
 }
 
 #[inline(always)]

@@ -86,15 +86,29 @@ fn append_with_simd<'a, S: pulp::Simd>(
     let offset = cuts.iter().fold(0u8, |sum, cut| sum.wrapping_add(cut - 1));
     let bounds: Vec<_> =
         cuts.iter().map(|cut| (simd.splat_u8s(cut - 1), simd.splat_u8s(*cut))).collect();
+    let (base, start) = (cuts.len() + 1, simd.splat_u8s(offset.wrapping_neg()));
+    // Four vectors share the loading of a cut.
+    let whole = numbers.len() - numbers.len() % (4 * S::U8_LANES);
     let ((numbers, last_numbers), (cells, last_cells)) =
-        (S::as_mut_simd_u8s(numbers), S::as_simd_u8s(cells));
-    for (number, cell) in numbers.iter_mut().zip(cells) {
-        let mut sum = simd.sub_u8s(*number, simd.splat_u8s(offset));
-        for (below, cut) in &bounds {
-            let clamped = simd.min_u8s(simd.max_u8s(*cell, *below), *cut);
-            sum = simd.add_u8s(sum, simd.add_u8s(*number, clamped));
+        (numbers.split_at_mut(whole), cells.split_at(whole));
+    let numbers = S::as_mut_simd_u8s(numbers).0.as_chunks_mut::<4>().0;
+    for (numbers, cells) in numbers.iter_mut().zip(S::as_simd_u8s(cells).0.as_chunks::<4>().0) {
+        let (mut sums, mut doubled) = ([start; 4], *numbers);
+        for bit in 0..=base.ilog2() {
+            for at in 0..4 {
+                if base >> bit & 1 == 1 {
+                    sums[at] = simd.add_u8s(sums[at], doubled[at]);
+                }
+                doubled[at] = simd.add_u8s(doubled[at], doubled[at]);
+            }
         }
-        *number = sum;
+        for (below, cut) in &bounds {
+            for at in 0..4 {
+                sums[at] =
+                    simd.add_u8s(sums[at], simd.min_u8s(simd.max_u8s(cells[at], *below), *cut));
+            }
+        }
+        *numbers = sums;
     }
     for (number, cell) in last_numbers.iter_mut().zip(last_cells) {
         *number = cuts.iter().fold(*number, |sum, cut| sum + *number + u8::from(cell >= cut));

@@ -50,17 +50,28 @@ pub fn trees(state: &ModelState) -> Result<&Boost, LearnError> {
 }
 
 /// Where a missing number stands.
+#[inline]
 fn missing_place(spec: &BoostSpec) -> u32 {
     let bucket = usize::try_from(Buckets::COUNT).unwrap_or(usize::MAX);
     if spec.edition > 1 { Buckets::first_place(bucket) } else { u32::try_from(bucket).unwrap_or(0) }
 }
 
-/// Returns where u lies: its [place](Buckets::place), in the first edition its bucket.
+/// Returns where u lies: its [place](Buckets::place), in the first edition its bucket, and for NaN the [`missing_place`].
+#[inline(always)]
 fn place(spec: &BoostSpec, u: f64) -> u32 {
-    match spec.edition {
-        1 => u32::try_from(Buckets::of(u)).unwrap_or(u32::MAX),
-        _ => Buckets::place(u),
-    }
+    // The maximum of NaN and -1 is -1.
+    let place = match spec.edition {
+        1 => u32::try_from(Buckets::of(u.max(-1.0))).unwrap_or(u32::MAX),
+        _ => Buckets::place(u.max(-1.0)),
+    };
+    select_unpredictable(u.is_nan(), missing_place(spec), place)
+}
+
+/// Returns the bin of a place among these cuts, or `bins` for the place `missing`.
+#[inline(always)]
+fn find_bin(cuts: &[u32], place: u32, (missing, bins): (u32, u32)) -> u32 {
+    let bin = u32::try_from(cuts.partition_point(|cut| *cut <= place));
+    select_unpredictable(place == missing, bins, bin.unwrap_or(0))
 }
 
 /// Returns the [`places`] of each row.
@@ -73,12 +84,11 @@ fn rows_of<'a>(spec: &BoostSpec, places: &'a [u32]) -> core::slice::ChunksExact<
 /// # Security
 /// Here and in the bins, a missing number takes the same steps as any other, or the time would show how many a party has.
 fn places(spec: &BoostSpec, data: &Dataset) -> Result<Vec<u32>, LearnError> {
-    let missing = missing_place(spec);
-    let place = |u: f64, is_marked: bool| {
-        // The maximum of NaN and -1 is -1.
-        select_unpredictable(u.is_nan() | is_marked, missing, place(spec, u.max(-1.0)))
-    };
-    let (sources, numbers, levels) = list_sources(spec, data)?;
+    let place = |u: f64, is_marked: bool| place(spec, select_unpredictable(is_marked, f64::NAN, u));
+    let (sources, numbers, levels) = list_sources(spec);
+    if data.numeric.len() != numbers * data.rows || data.levels.len() != levels * data.rows {
+        return Err(LearnError::State);
+    }
     let mut found = Vec::with_capacity(sources.len() * data.rows);
     for row in 0..data.rows {
         let (numeric, level) = (&data.numeric[row * numbers..], &data.levels[row * levels..]);
@@ -99,11 +109,8 @@ enum ValueSource {
     Level(usize),
 }
 
-/// Returns the source of each column, and the numbers and levels of a row. Fails if `data` has others.
-fn list_sources(
-    spec: &BoostSpec,
-    data: &Dataset,
-) -> Result<(Vec<ValueSource>, usize, usize), LearnError> {
+/// Returns the source of each column, and the numbers and levels of a row.
+fn list_sources(spec: &BoostSpec) -> (Vec<ValueSource>, usize, usize) {
     let (mut sources, mut numbers, mut levels) = (Vec::new(), 0, 0);
     for column in &spec.schema.columns {
         sources.extend(column.kind.parts().next().and_then(|part| match (&column.kind, part) {
@@ -119,10 +126,7 @@ fn list_sources(
             ColumnPart::Levels(_) => levels += 1,
         });
     }
-    if data.numeric.len() != numbers * data.rows || data.levels.len() != levels * data.rows {
-        return Err(LearnError::State);
-    }
-    Ok((sources, numbers, levels))
+    (sources, numbers, levels)
 }
 
 /// Rows as the trees see them.
@@ -156,9 +160,7 @@ impl BinnedRows {
                 let value = match bins {
                     None => value,
                     Some(bins) => {
-                        let cuts = cuts.next().ok_or(LearnError::State)?;
-                        let bin = u32::try_from(cuts.partition_point(|cut| *cut <= value));
-                        select_unpredictable(value == missing, *bins, bin.unwrap_or(0))
+                        find_bin(cuts.next().ok_or(LearnError::State)?, value, (missing, *bins))
                     }
                 };
                 values.push(u16::try_from(value).map_err(|_| LearnError::State)?);

@@ -1,86 +1,137 @@
 //! Implements a party's rows before their bins are agreed: the choice of validation rows, and the sketches.
 
+use core::hint::select_unpredictable;
 use std::collections::HashMap;
 
 use quorate_protocols::model::Boost;
-use quorate_protocols::workload::{BoostSpec, Buckets};
+use quorate_protocols::workload::{BoostSpec, Buckets, Schema};
 
 use super::super::LearnError;
-use super::super::blocks::BlockSource;
+use super::super::blocks::{BlockSource, BlockView};
 use super::super::data::{Dataset, real_value};
 use super::super::held_out::{choose_by_values, is_marked_seed};
-use super::super::roles::{find_date_column, find_newest, keep_role_columns, list_dates};
+use super::super::roles::{
+    find_date_column, find_newest, keep_role_columns, list_dates, read_roles,
+};
 use super::slopes::draw;
-use super::{list_sources, missing_place, places, rows_of};
+use super::{ValueSource, list_sources, missing_place, place, places, rows_of};
 
-/// A block of rows with the [`places`] of their values.
+/// A block of rows, which gives the [`places`] of its values one column at a time.
 pub(super) struct PlacedBlock<'a> {
-    spec: &'a BoostSpec,
-    data: &'a Dataset,
-    places: Vec<u32>,
-    /// Of each row whether no tree sees it.
-    held_out: &'a [bool],
+    pub(super) spec: &'a BoostSpec,
+    block: BlockView<'a>,
+    sources: Vec<ValueSource>,
+    /// The rows with only their labels and roles, and the schema of these.
+    pub(super) roles: Dataset,
+    pub(super) role_schema: Schema,
 }
 
+/// The label of each row, and 1 if the row counts and is no validation row.
+pub(super) type SeenLabels = [(u32, i64)];
+
 impl<'a> PlacedBlock<'a> {
-    pub(super) fn new(
-        spec: &'a BoostSpec,
-        data: &'a Dataset,
-        held_out: &'a [bool],
-    ) -> Result<Self, LearnError> {
-        Ok(Self { spec, data, places: places(spec, data)?, held_out })
+    pub(super) fn new(spec: &'a BoostSpec, block: BlockView<'a>) -> Result<Self, LearnError> {
+        let (sources, numbers, levels) = list_sources(spec);
+        if !block.has_shape(numbers, levels) {
+            return Err(LearnError::State);
+        }
+        let (roles, role_schema) =
+            (read_roles(block, &spec.schema)?, keep_role_columns(&spec.schema));
+        Ok(Self { spec, block, sources, roles, role_schema })
     }
 
-    /// Visits each numeric value: its number among the numeric columns, its place, and the row's label and what the row counts.
-    /// A validation row counts 0, but takes the same time.
-    pub(super) fn visit_numbers(&self, mut visit: impl FnMut(usize, u32, (u32, i64))) {
-        let features = self.spec.features().enumerate();
-        let numbers: Vec<usize> =
-            features.filter(|(_, levels)| levels.is_none()).map(|own| own.0).collect();
-        let rows = rows_of(self.spec, &self.places).zip(self.data.weighted_labels());
-        for ((row, (label, once)), is_held_out) in rows.zip(self.held_out) {
-            let label = (label, once * i64::from(!is_held_out));
-            numbers.iter().enumerate().for_each(|(number, at)| visit(number, row[*at], label));
+    /// Returns the places of one column that trees split.
+    pub(super) fn read_places(&self, column: usize) -> Result<Vec<u32>, LearnError> {
+        let numbers = match self.sources[column] {
+            ValueSource::Level(at) => return self.block.read_levels(at),
+            ValueSource::Number(at) => self.block.read_numbers(at)?,
+            ValueSource::Marked(at, mark) => {
+                let rows =
+                    self.block.read_numbers(at)?.into_iter().zip(self.block.read_levels(mark)?);
+                rows.map(|(u, mark)| select_unpredictable(mark == 0, f64::NAN, u)).collect()
+            }
+        };
+        Ok(numbers.iter().map(|u| place(self.spec, *u)).collect())
+    }
+
+    /// Returns what the block adds to the row count. Beside the plain count of sealed trees, the weighted one would reveal the exact
+    /// size of a class.
+    pub(super) fn count_rows(&self) -> u64 {
+        match self.spec.is_sealed() {
+            true => self.roles.count() as u64,
+            false => self.roles.count_weighted(&self.role_schema),
         }
     }
 
+    /// Visits the places of each numeric column, with its number among these. A validation row counts 0, but takes the same time.
+    pub(super) fn visit_numbers(
+        &self,
+        held_out: &[bool],
+        mut visit: impl FnMut(usize, &[u32], &SeenLabels),
+    ) -> Result<(), LearnError> {
+        let rows = self.roles.weighted_labels().zip(held_out);
+        let labels =
+            Vec::from_iter(rows.map(|((label, once), is_out)| (label, once * i64::from(!is_out))));
+        let numbers = (0..self.sources.len())
+            .filter(|at| !matches!(self.sources[*at], ValueSource::Level(_)));
+        for (number, column) in numbers.enumerate() {
+            visit(number, &self.read_places(column)?, &labels);
+        }
+        Ok(())
+    }
+
     /// Returns the label and the weight of each row, which is 0 for a validation row.
-    pub(super) fn weigh_labels(&self) -> impl Iterator<Item = (u32, i64)> {
-        let rows = self.data.weigh_labels(&self.spec.schema).zip(self.held_out);
+    pub(super) fn weigh_labels(&self, held_out: &[bool]) -> impl Iterator<Item = (u32, i64)> {
+        let rows = self.roles.weigh_labels(&self.role_schema).zip(held_out);
         rows.map(|((label, weight), is_held_out)| (label, weight * i64::from(!is_held_out)))
     }
 
     /// Counts rows by cell of each number and sketched class; missing numbers are in none.
-    pub(super) fn add_cells(&self, boost: &Boost, cells: &mut [i64]) {
+    pub(super) fn add_cells(
+        &self,
+        (boost, held_out): (&Boost, &[bool]),
+        cells: &mut [i64],
+    ) -> Result<(), LearnError> {
         let (width, missing) = (self.spec.cells_of_number() as usize, missing_place(self.spec));
         let classes = self.spec.sketched_classes();
-        self.visit_numbers(|number, place, (label, weight)| {
+        self.visit_numbers(held_out, |number, places, labels| {
             let Some(cuts) = boost.cuts.get(number) else { return };
-            let part = number * classes + find_class(label, classes);
-            let cell = cells.get_mut(part * width + cuts.partition_point(|cut| *cut <= place));
-            if let Some(cell) = cell.filter(|_| place != missing) {
-                *cell += weight;
+            for (place, (label, weight)) in places.iter().zip(labels) {
+                let part = number * classes + find_class(*label, classes);
+                if let Some(cell) =
+                    cells.get_mut(part * width + cuts.partition_point(|cut| cut <= place))
+                {
+                    *cell += weight * i64::from(*place != missing);
+                }
             }
-        });
+        })
     }
 
     /// Counts rows by bucket of each number and sketched class, and adds their weights by class, or by bucket of a numeric target.
-    pub(super) fn add_sketch(&self, cells: &mut [i64], targets: &mut [i64]) {
+    pub(super) fn add_sketch(
+        &self,
+        held_out: &[bool],
+        cells: &mut [i64],
+        targets: &mut [i64],
+    ) -> Result<(), LearnError> {
         let (spec, classes) = (self.spec, self.spec.sketched_classes());
         let width = usize::try_from(Buckets::COUNT + 1).unwrap_or(0);
-        self.visit_numbers(|number, place, (label, weight)| {
-            let bucket = if spec.edition > 1 { Buckets::bucket_of(place) } else { place as usize };
-            let part = number * classes + find_class(label, classes);
-            if let Some(cell) = cells.get_mut(part * width + bucket) {
-                *cell += weight;
-            }
-        });
-        for (label, weight) in self.weigh_labels() {
+        for (label, weight) in self.weigh_labels(held_out) {
             let target = spec.real.map_or(label as usize, |_| Buckets::of(real_value(label)));
             if let Some(cell) = targets.get_mut(target) {
                 *cell += weight;
             }
         }
+        self.visit_numbers(held_out, |number, places, labels| {
+            for (place, (label, weight)) in places.iter().zip(labels) {
+                let bucket =
+                    if spec.edition > 1 { Buckets::bucket_of(*place) } else { *place as usize };
+                let part = number * classes + find_class(*label, classes);
+                if let Some(cell) = cells.get_mut(part * width + bucket) {
+                    *cell += weight;
+                }
+            }
+        })
     }
 }
 
@@ -99,17 +150,16 @@ pub(super) fn choose_held_out(
         vec![false; sizes.iter().sum()]
     } else if find_date_column(schema).is_some() {
         let mut roles = Dataset::empty();
-        rows.map(|_, data| Ok(data.keep_roles(schema)))?
-            .into_iter()
-            .for_each(|own| roles.append(own));
+        rows.map(|block| read_roles(block, schema))?.into_iter().for_each(|own| roles.append(own));
         let first =
             rows.find_newest().unwrap_or_else(|| find_newest(list_dates(&roles, schema), permille));
         roles.choose_from(&keep_role_columns(schema), first).ok_or(LearnError::State)?
     } else if numbers_equal_rows(spec) {
         draw_equal_rows_apart(spec, rows)?
     } else {
-        return rows
-            .map(|_, data| Ok(choose_by_values(&data.keep_inputs(schema), spec.seed, permille)));
+        return rows.map(|block| {
+            Ok(choose_by_values(&block.load()?.keep_inputs(schema), spec.seed, permille))
+        });
     };
     let mut all = all.into_iter();
     Ok(sizes.into_iter().map(|size| all.by_ref().take(size).collect()).collect())
@@ -126,7 +176,9 @@ pub(in super::super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
 /// The choice of exact trees without `format = 2`, which draw each of a party's equal rows by itself.
 fn draw_equal_rows_apart(spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<bool>, LearnError> {
     let (share, seed) = (f64::from(spec.held_out_permille) / 1000.0, spec.seed.to_le_bytes());
-    let blocks = rows.map(|_, data| Ok((places(spec, data)?, data.labels.clone())))?;
+    let blocks = rows.map(|block| {
+        block.load().and_then(|data| Ok((places(spec, &data)?, data.labels.clone())))
+    })?;
     let (mut alike, mut found) = (HashMap::<(&[u32], u32), u32>::new(), Vec::new());
     for (row, label) in blocks.iter().flat_map(|(places, labels)| rows_of(spec, places).zip(labels))
     {
@@ -144,7 +196,7 @@ fn draw_equal_rows_apart(spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<
 /// # Errors
 /// [`LearnError::State`] when the rows are of another schema.
 pub fn split(spec: &BoostSpec, data: &Dataset) -> Result<(Dataset, Dataset), LearnError> {
-    list_sources(spec, data)?;
+    BlockSource::Whole(data).map(|block| PlacedBlock::new(spec, block).map(drop))?;
     let is_out = choose_held_out(spec, BlockSource::Whole(data))?.concat();
     let (out, seen): (Vec<usize>, Vec<usize>) = (0..data.rows).partition(|row| is_out[*row]);
     Ok((data.select(&seen), data.select(&out)))

@@ -4,13 +4,13 @@ use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::BoostSpec;
 
-use super::super::data::{Dataset, real_value, weigh_once};
-use super::{BinnedRows, SCORE_UNIT, probabilities};
+use super::super::data::{real_value, weigh_once};
+use super::{SCORE_UNIT, probabilities};
 
 /// The gradient and the second derivative of one row.
 pub(super) type RowSlopes = [i32; 2];
 
-/// Returns the slopes of all rows for each output, given their scores by row and output. `keys` are those of [`keys`].
+/// Returns the slopes of all rows for each output, given their scores by row and output. The lots of rows are drawn from their [`keys`](extend_key).
 ///
 /// The slopes are those of the bundle that begins with tree `iteration`, from `level` on.
 pub(super) fn compute_slopes(
@@ -151,13 +151,9 @@ impl Rounding {
     }
 }
 
-/// What the lots of rows are drawn from.
-pub(super) fn keys(binned: &BinnedRows, data: &Dataset) -> Vec<u64> {
-    let key = |(row, label): (&[u16], &u32)| {
-        let first = mixed(u64::from(*label));
-        row.iter().fold(first, |key, value| mixed(key ^ u64::from(*value)))
-    };
-    binned.rows().zip(&data.labels).map(key).collect()
+/// Returns the key of a row with one more value. A key begins with 0, and takes the label and then each bin or level.
+pub(super) const fn extend_key(key: u64, value: u32) -> u64 {
+    mixed(key ^ value as u64)
 }
 
 /// The mixing function of SplitMix64 (Steele, Lea, Flood, OOPSLA 2014).

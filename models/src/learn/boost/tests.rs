@@ -496,7 +496,12 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
     let words = usize::try_from(spec.count_histogram_words(boost.round)).unwrap();
     let spec = &*spec.with_precision_for(&boost.cuts);
     let (binned, outputs) = (BinnedRows::new(spec, boost, data).unwrap(), spec.outputs());
-    let keys = if spec.pair_bits == 0 { Vec::new() } else { slopes::keys(&binned, data) };
+    let key = |(row, label): (&[u16], &u32)| {
+        row.iter().fold(slopes::extend_key(0, *label), |key, value| {
+            slopes::extend_key(key, (*value).into())
+        })
+    };
+    let keys: Vec<u64> = binned.rows().zip(&data.labels).map(key).collect();
     let descend = |tree: &BoostTree, row: &[u16], levels: u32| {
         (0..levels).fold(0, |at, _| match tree.nodes[at as usize].split {
             Some(split) => {

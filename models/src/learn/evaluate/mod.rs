@@ -296,7 +296,8 @@ pub(super) fn sum_blocks(
     rows: BlockSource<'_>,
 ) -> Result<Vec<i64>, LearnError> {
     let len = usize::try_from(spec.cells()).map_err(|_| LearnError::State)?;
-    rows.sum(len + 1, |_, data, words| {
+    rows.sum(len + 1, |block, words| {
+        let data = block.load()?;
         words[len] += data.count_weighted(&spec.schema).cast_signed();
         data.batches().try_for_each(|rows| count(spec, &rows, &mut words[..len]))
     })

@@ -149,9 +149,9 @@ pub(super) fn sum_blocks(spec: &StatsSpec, rows: BlockSource<'_>) -> Result<Vec<
     let products = size(spec.schema.numeric_columns())?..size(spec.sums())?;
     let (len, dropped) =
         (products.end + size(spec.cells())?, count_dropped_product_bits(spec.max_rows));
-    rows.sum(len + products.len(), |_, data, words| {
+    rows.sum(len + products.len(), |block, words| {
         let (body, low) = words.split_at_mut(len);
-        let mut own = sum_block(spec, data)?;
+        let mut own = sum_block(spec, &*block.load()?)?;
         for (product, low) in own[products.clone()].iter_mut().zip(low) {
             *low += *product & ((1 << dropped) - 1);
             *product >>= dropped;

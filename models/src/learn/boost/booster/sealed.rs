@@ -158,18 +158,21 @@ impl Booster {
     ) -> Result<Vec<i64>, LearnError> {
         let (of_cells, missing) = (boost.cuts.len() * (SKETCH_CELLS + 1), missing_place(spec));
         // The last word is the sum of the targets.
-        self.sum_placed((spec, rows), len + 1, |block, words| {
-            block.visit_numbers(|number, place, (_, weight)| {
+        self.sum_placed((spec, rows), len + 1, |block, held_out, words| {
+            block.visit_numbers(held_out, |number, places, labels| {
                 let Some(cuts) = boost.cuts.get(number) else { return };
-                let cell = cuts.partition_point(|cut| *cut <= place);
-                let cell = select_unpredictable(place == missing, SKETCH_CELLS, cell);
-                words[number * (SKETCH_CELLS + 1) + cell] += weight;
-            });
-            for (label, weight) in block.weigh_labels().map(to_share(spec)) {
+                let cells = &mut words[number * (SKETCH_CELLS + 1)..];
+                for (place, (_, weight)) in places.iter().zip(labels) {
+                    let cell = cuts.partition_point(|cut| cut <= place);
+                    cells[select_unpredictable(*place == missing, SKETCH_CELLS, cell)] += weight;
+                }
+            })?;
+            for (label, weight) in block.weigh_labels(held_out).map(to_share(spec)) {
                 let class = if spec.real.is_some() { 0 } else { label as usize };
                 words[of_cells..len].get_mut(class).into_iter().for_each(|rows| *rows += weight);
                 words[len] += weigh(to_fixed(real_value(label)), weight);
             }
+            Ok(())
         })
     }
 

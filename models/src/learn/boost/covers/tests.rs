@@ -9,6 +9,7 @@ use super::super::super::continued::continued;
 use super::super::super::data::{Hints, Table, infer_schema};
 use super::super::super::export::{DecisionTree, Holds, ModelSums, Test};
 use super::super::super::plaintext_reference::alone;
+use super::super::BinnedRows;
 use super::super::portable::portable;
 use super::super::{SCORE_UNIT, features};
 use super::*;
