@@ -17,7 +17,8 @@ RELEASED=641469f9
 # What the tests need, in an environment that is kept.
 install_tools() {
 	test -x "$TOOLS/bin/python" || "${PYTHON:-python3}" -m venv "$TOOLS"
-	"$TOOLS/bin/pip" install --quiet --disable-pip-version-check -r "$SOURCE/tests/requirements.txt"
+	# The tests import a small part of these packages, and Python compiles that when it is needed.
+	"$TOOLS/bin/pip" install --quiet --disable-pip-version-check --no-compile -r "$SOURCE/tests/requirements.txt"
 }
 if ! install_tools; then
 	[ "$PROFILE" = dev ] || CI=true

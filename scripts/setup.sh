@@ -32,7 +32,7 @@ case " $* " in
         # A key service, and its client.
         command -v softhsm2-util >/dev/null || missing+=(softhsm2)
         command -v pkcs11-tool >/dev/null || missing+=(opensc)
-        # For JPMML, which reads PMML.
+        # For Spark, and for JPMML, which reads PMML.
         command -v java >/dev/null || missing+=(default-jre-headless)
         # For promtool, which reads the rules for alerts.
         command -v promtool >/dev/null || missing+=(prometheus)

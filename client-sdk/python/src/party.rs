@@ -41,6 +41,7 @@ struct ConnectionSettings {
     min_colluders: u32,
     require_privacy: bool,
     require_sealed: bool,
+    require_verified: bool,
     max_epsilon: Option<f64>,
     data_set: Option<String>,
     allow_repeats: bool,
@@ -105,7 +106,7 @@ impl PyParty {
         let settings: ConnectionSettings =
             serde_json::from_str(settings).map_err(|error| misused(py, error))?;
         let waits = WaitCanceller::default();
-        let ConnectionSettings { seen_alone, require_sealed, .. } = settings;
+        let ConnectionSettings { seen_alone, require_sealed, require_verified, .. } = settings;
         let connected = waits.wait(py, async {
             let mut config = settings.config(store).await?;
             if let Some(listener) = listener {
@@ -121,6 +122,7 @@ impl PyParty {
             let party = quorate_client::Party::connect(config).await?;
             party.set_seen_alone(seen_alone);
             party.require_sealed(require_sealed);
+            party.require_verified(require_verified);
             Ok(party)
         })?;
         let party = connected.map_err(|error| of_party(py, &error))?;

@@ -51,13 +51,14 @@ def test_reasons_use_own_covers_and_equal_those_of_xgboost(tmp_path):
     assert quorate.Model.read(tmp_path / "model.json").covers == own.covers
 
 
-def test_a_bank_can_require_sealing(tmp_path):
+@pytest.mark.parametrize("demand", ["require_sealed", "require_verified"])
+def test_a_bank_can_require_sealed_trees_or_verified_totals(tmp_path, demand):
     rows = make_rows()
     schema = quorate.Schema.infer(rows, "fraud")
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=2, sealed=False))
+        job = q.create(quorate.Boost(schema, parties=3, trees=2, sealed=demand != "require_sealed"))
         services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
-        bank = quorate.Party(tmp_path / "bank", name="bank", require_sealed=True, **services)
+        bank = quorate.Party(tmp_path / "bank", name="bank", **{demand: True}, **services)
         with bank, pytest.raises(quorate.Refused) as refused:
             bank.open(job).fit(rows)
     assert refused.value.code == "MANIFEST_BELOW_MINIMA"
