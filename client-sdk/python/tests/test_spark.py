@@ -107,7 +107,7 @@ def test_failing_tasks_and_a_changing_table_give_the_results_of_one_frame(
         with pytest.raises(quorate.Error, match="only boosted trees, statistics and evaluations"):
             other.fit(frame)
     with pytest.raises(TypeError, match="toArrow"):
-        model.predict(frame)
+        model.scores(frame)
 
 
 def test_a_file_of_the_work_folder_cannot_be_changed_or_swapped():

@@ -65,8 +65,10 @@ fn relay_requests((client, server, waiting, test): &Connection) -> io::Result<()
         let len = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
         let mut body = vec![0; len.unwrap_or(0)];
         client.read_exact(&mut body)?;
-        if head.contains("/search HTTP") {
-            let kind = KINDS[usize::from(body[0])];
+        // The request for an authority's public key belongs to no run.
+        if head.contains("/search HTTP")
+            && let Some(&kind) = KINDS.get(usize::from(body[0]))
+        {
             may_pass(test, kind, false)?;
             *waiting.lock().unwrap() = Some(kind);
         }
