@@ -2,7 +2,7 @@
 
 The frame is read once, into encrypted files in a work folder, because even a persisted frame can change between rounds.
 Files never change, and each attempt of a task writes new ones, so retries and speculation alter no sum. The party's
-keys and store stay on the driver.
+identity and store stay on the driver.
 """
 
 from __future__ import annotations
