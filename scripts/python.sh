@@ -60,7 +60,6 @@ cd "$FRESH"
 run_tests() {
 	PYTHONPATH=$HERE/tests/released "$TOOLS/bin/python" -m pytest -q -p no:cacheprovider -p exact_trees "$@"
 }
-run_tests "$SOURCE/tests" --ignore "$SOURCE/tests/test_torch.py"
 
 # PyTorch has an environment of its own. conda-forge's build is 200 MB, while PyPI's brings gigabytes of CUDA libraries.
 install_torch() {
@@ -73,12 +72,26 @@ install_torch() {
 		"${PYTHON:-python3}" -m venv "$TORCH" && "$TORCH/bin/pip" install --quiet "torch==$TORCH_VERSION.*" numpy pytest
 	fi && touch "$TORCH/installed-$TORCH_VERSION"
 }
-if test -e "$TORCH/installed-$TORCH_VERSION" || install_torch; then
-	"$TORCH/bin/python" -m pip install --quiet --disable-pip-version-check --force-reinstall --no-deps "$WHEEL"
-	"$TORCH/bin/python" -m pytest -q -p no:cacheprovider "$SOURCE/tests/test_torch.py"
-else
-	"$HERE/scripts/step.sh" --unchecked "PyTorch" "it could not be installed"
-fi
+test_torch() {
+	if test -e "$TORCH/installed-$TORCH_VERSION" || install_torch; then
+		"$TORCH/bin/python" -m pip install --quiet --disable-pip-version-check --force-reinstall --no-deps "$WHEEL"
+		"$TORCH/bin/python" -m pytest -q -p no:cacheprovider "$SOURCE/tests/test_torch.py"
+	else
+		"$HERE/scripts/step.sh" --unchecked "PyTorch" "it could not be installed"
+	fi
+}
+
+# pytest runs one test at a time, so Spark and PyTorch run beside the others.
+{
+	run_tests "$SOURCE/tests/test_spark.py" --basetemp "$FRESH/spark"
+	test_torch
+} >"$FRESH/beside.log" 2>&1 &
+beside=$!
+failed=0
+run_tests "$SOURCE/tests" --ignore "$SOURCE/tests/test_torch.py" --ignore "$SOURCE/tests/test_spark.py" || failed=$?
+wait $beside || failed=$?
+cat "$FRESH/beside.log"
+[ $failed = 0 ] || exit $failed
 
 # The tests of the last release, unedited, beside its data and its manual. An unchanged file has just passed, unless it reads
 # the manual or a helper has changed.
