@@ -23,9 +23,10 @@ use quorate_protocols::workload::{Column, Schema, Workload, WorkloadKind};
 use super::LearnError;
 use super::blocks::{BlockSource, BlockView, RowBlocks, deal_rows};
 use super::data::{ColumnReader, Dataset, UnusableValues};
+use super::held_out::numbers_equal_rows;
 use super::positive::doubt_labels;
 use super::roles::{find_date_column, find_newest, list_dates};
-use super::shards::{RowChoice, ShardTask, ShardedRows, check_sharded};
+use super::shards::{RowChoice, ShardTask, ShardedRows};
 use super::table_read::{ReadSummary, TableRead};
 use super::units::doubt_reaches;
 use crate::internal::UNREAD_COLUMN;
@@ -129,6 +130,24 @@ impl FittedBlocks {
             .map(|fault| format!("rows with a bad weight do not count. The first: {fault}"));
         Ok(Self { rows, losses, notes, unknown_classes, role_fault: weight_fault.or(date_fault) })
     }
+}
+
+/// Checks that the rounds of a job are sums over rows.
+///
+/// # Errors
+/// [`LearnError::Data`] with the remedy.
+#[doc(hidden)]
+pub fn check_sharded(workload: &Workload) -> Result<(), LearnError> {
+    let why = match workload.whole() {
+        Workload::Boost(spec) if numbers_equal_rows(spec) => {
+            "this job chooses its validation rows by the rules of an earlier version; create it with format = 2"
+        }
+        Workload::Boost(_) | Workload::Stats(_) | Workload::Evaluate(_) => return Ok(()),
+        _ => {
+            "only boosted trees, statistics and evaluations run on Spark; pass `frame.toArrow()`, or `frame.sample(0.01).toArrow()`"
+        }
+    };
+    Err(LearnError::Data(why.to_owned()))
 }
 
 /// Returns what the owner of a table should know before the job draws from its rows.

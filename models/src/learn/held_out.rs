@@ -8,12 +8,14 @@ use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::payload::{LOSS_BITS, OpenedSum, PayloadKind};
 use quorate_protocols::sealed::{TABLE_CELLS, remove_noise};
 use quorate_protocols::workload::{
-    BoostStep, Buckets, FINE_LIMIT, RealTarget, SCORE_BINS, SCORE_LIMIT, Schema, Workload,
+    BoostSpec, BoostStep, Buckets, FINE_LIMIT, RealTarget, SCORE_BINS, SCORE_LIMIT, Schema,
+    Workload,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::data::Dataset;
+use super::roles::find_date_column;
 pub use super::train::held_out::{counts, split};
 
 /// The upper half of the seed of a job that chooses validation rows by their values.
@@ -32,6 +34,14 @@ pub(crate) const fn mark_seed(seed: u64) -> u64 {
 
 pub(crate) const fn is_marked_seed(seed: u64) -> bool {
     seed >> 32 == SEED_MARK
+}
+
+/// Returns whether a job chooses its validation rows by the earlier rule, which numbers equal rows.
+pub(super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
+    spec.held_out_permille > 0
+        && find_date_column(&spec.schema).is_none()
+        && !spec.is_sealed()
+        && !is_marked_seed(spec.seed)
 }
 
 /// Returns for each row whether it is a validation row. Rows with equal values are on the same side, whatever their labels.

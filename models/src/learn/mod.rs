@@ -33,6 +33,7 @@ pub mod reasons;
 pub(crate) mod roles;
 pub mod row_limit;
 pub(crate) mod scaling_check;
+pub(crate) mod shard_answers;
 pub(crate) mod shards;
 pub mod split;
 pub mod stats;

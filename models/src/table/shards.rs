@@ -12,14 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{DateOrder, Decimal, OwnColumns, ReadOptions, Reading, Table, TableOrigin, TimeZone};
 use crate::learn::LearnError;
-use crate::learn::shards::ShardTask;
 
 /// Receives the answer of one shard.
 pub type AnswerVisitor<'a> = dyn FnMut(&[u8]) -> Result<(), LearnError> + 'a;
 
 /// The machines that hold the shards of a table.
 pub trait ShardRunner: Send + Sync {
-    /// Lets each shard [answer](crate::learn::shards::answer_request) a request, and visits each answer once, in a fixed order.
+    /// Lets each shard [answer](crate::internal::answer_request) a request, and visits each answer once, in a fixed order.
     ///
     /// # Security
     /// The rows of a shard must never change, or the difference of two rounds would show a row.
@@ -52,6 +51,13 @@ impl ShardReading {
     }
 }
 
+/// What a party asks of each shard: its sketch, or a task of a learner.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum ShardRequest<S, T> {
+    Sketch(S),
+    Task(T),
+}
+
 /// The shards of a table, as one job reads them.
 #[derive(Clone)]
 pub(crate) struct Shards {
@@ -68,12 +74,20 @@ impl Shards {
     /// Visits the answer of each shard to a task.
     pub(crate) fn run<T: DeserializeOwned>(
         &self,
-        task: ShardTask,
+        task: impl Serialize,
+        visit: impl FnMut(T),
+    ) -> Result<(), LearnError> {
+        self.ask(&ShardRequest::<(), _>::Task(task), visit)
+    }
+
+    pub(super) fn ask<T: DeserializeOwned>(
+        &self,
+        request: &ShardRequest<impl Serialize, impl Serialize>,
         mut visit: impl FnMut(T),
     ) -> Result<(), LearnError> {
         let mut decode =
             |answer: &[u8]| decode_own(answer).map(&mut visit).map_err(|_| LearnError::State);
-        self.runner.run(&encode(&(&self.reading, task)), &mut decode)
+        self.runner.run(&encode(&(&self.reading, request)), &mut decode)
     }
 }
 
@@ -85,7 +99,7 @@ impl Table {
 }
 
 /// Returns the origin of a table in shards, given an even `sample` of its rows. Only the jobs that
-/// [`check_sharded`](crate::learn::shards::check_sharded) accepts may read it.
+/// [`check_sharded`](crate::internal::check_sharded) accepts may read it.
 pub fn wrap_shards(sample: TableOrigin, runner: Arc<dyn ShardRunner>) -> TableOrigin {
     TableOrigin::Program(Arc::new(move |options| {
         let table = sample.read(&ReadOptions { reading: Reading::ByCell, ..options.clone() })?;

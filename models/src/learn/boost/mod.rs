@@ -29,7 +29,6 @@ pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 #[doc(hidden)]
 pub use learner::with_real_target;
-pub(super) use placed::numbers_equal_rows;
 pub use placed::split;
 pub use shapley::contributions;
 pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};

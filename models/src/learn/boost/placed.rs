@@ -9,7 +9,7 @@ use quorate_protocols::workload::{BoostSpec, Buckets, Schema};
 use super::super::LearnError;
 use super::super::blocks::{BlockSource, BlockView};
 use super::super::data::{Dataset, real_value};
-use super::super::held_out::{choose_by_values, is_marked_seed};
+use super::super::held_out::{choose_by_values, numbers_equal_rows};
 use super::super::roles::{
     find_date_column, find_newest, keep_role_columns, list_dates, read_roles,
 };
@@ -163,14 +163,6 @@ pub(super) fn choose_held_out(
     };
     let mut all = all.into_iter();
     Ok(sizes.into_iter().map(|size| all.by_ref().take(size).collect()).collect())
-}
-
-/// Returns whether a job chooses its validation rows by [`draw_equal_rows_apart`].
-pub(in super::super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
-    spec.held_out_permille > 0
-        && find_date_column(&spec.schema).is_none()
-        && !spec.is_sealed()
-        && !is_marked_seed(spec.seed)
 }
 
 /// The choice of exact trees without `format = 2`, which draw each of a party's equal rows by itself.

@@ -9,12 +9,11 @@ use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
 use super::super::cell_type::{is_missing, parse_truth};
-use super::super::shards::Shards;
+use super::super::shards::{ShardRequest, Shards};
 use super::super::{Cell, CellValue, LevelIndex, Table, TableColumn, TimePart, name_key};
 use super::{Cells, ColumnSketch, JointSketch, MANY_VALUES, RowSelection, TableSketch};
 use crate::cores::on_all_cores;
 use crate::learn::LearnError;
-use crate::learn::shards::ShardTask;
 
 /// Rows of a column that one core hashes at a time.
 const HASHED_ROWS: usize = 1 << 15;
@@ -326,7 +325,7 @@ impl SketchRequest {
         loop {
             let (mut sum, mut used) = (Vec::<(RowSelection, TableSketch)>::new(), BTreeSet::new());
             let mut evidence = BTreeMap::<Question, Evidence>::new();
-            shards.run(ShardTask::Sketch(self.clone()), |own: SketchedRows| {
+            shards.ask(&ShardRequest::<_, ()>::Sketch(self.clone()), |own: SketchedRows| {
                 for (question, shown, answer) in own.decisions {
                     used.insert((question.clone(), answer));
                     evidence.entry(question).and_modify(|all| all.add(&shown)).or_insert(shown);

@@ -2,6 +2,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, ColumnRole, DEFAULT_CODE, EvaluateSpec, JobTerms, Schema,
