@@ -2,6 +2,7 @@
 
 from decimal import Decimal
 
+import duckdb
 import numpy as np
 import pandas as pd
 import polars as pl
@@ -25,6 +26,7 @@ def test_frames_of_all_libraries_are_one_table():
         pd.DataFrame(COLUMNS),
         pl.DataFrame(COLUMNS),
         pa.table(COLUMNS),
+        duckdb.from_arrow(pa.table(COLUMNS)),
         pd.DataFrame(COLUMNS).astype({"country": "category"}),
         {name: np.array(values, dtype=object) for name, values in COLUMNS.items()},
     ]
@@ -133,3 +135,10 @@ def test_statistics_are_those_of_the_pooled_frame():
     for share in (50, -0.1, float("nan"), [0.5, 50]):
         with pytest.raises(ValueError, match="between 0 and 1"):
             found.quantile(share)
+
+
+def test_wide_integers_of_polars_keep_their_digits():
+    frame = pl.DataFrame({"z": pl.Series([7, None, 2**100], dtype=pl.Int128), "x": [1, 2, 3]})
+    assert quorate._core.to_csv(to_frame(frame)).split() == ["z,x", "7,1", ",2", f"{2**100},3"]
+    with pytest.raises(TypeError, match=r"column z holds List\(Int128\).*frame.drop\('z'\)"):
+        to_frame(frame.select(pl.col("z").implode()))

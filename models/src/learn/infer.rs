@@ -14,7 +14,7 @@ use super::identifiers::column::{identified_by, names_groups, reason, without_id
 use super::positive::choose_positive;
 use crate::table::{
     Cell, CellValue, ColumnNumbers, Table, TimePart, canonical, folded, is_missing, name_key,
-    natural_order, one_line,
+    natural_order, one_line, shorten_number,
 };
 
 /// Columns that are never features: the entity key and the cross-validation fold.
@@ -467,11 +467,20 @@ impl Spellings {
         }
         let mut alike: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
         let is_boolean = crate::table::are_truths(written.keys().map(String::as_str));
-        for (text, rows) in written {
-            let key = folded(&text);
+        let written: Vec<_> =
+            written.into_iter().map(|(text, rows)| (folded(&text), text, rows)).collect();
+        // The parts of one table may spell a truth value both ways.
+        let has_digits = written.iter().any(|(key, ..)| key == "0" || key == "1");
+        for (key, text, rows) in written {
             // As files with types have it; spreadsheets write `TRUE`, and PostgreSQL `t`.
             let truth = crate::table::parse_truth(&key).filter(|_| is_boolean || key.len() > 1);
-            let shown = truth.map_or_else(|| canonical(&one_line(&text)), |own| own.to_string());
+            let shown = match (truth, &*one_line(&text)) {
+                (Some(truth), _) if has_digits => u8::from(truth).to_string(),
+                (Some(truth), _) => truth.to_string(),
+                // Control characters must not become the level of missing values.
+                (None, "") => text.clone(),
+                (None, line) => shorten_number(line).unwrap_or_else(|| canonical(line)),
+            };
             let texts = alike.entry(if truth.is_some() { shown.clone() } else { key }).or_default();
             *texts.entry(shown).or_insert(0) += rows;
         }
@@ -817,5 +826,22 @@ mod tests {
         assert!(notes.iter().any(|note| note.contains("exported models")), "{notes:?}");
         let levels = vec!["New York".to_owned(), "Rom".to_owned()];
         assert_eq!(schema.columns[0].kind, ColumnKind::Category { levels });
+    }
+
+    #[test]
+    fn the_spellings_of_one_value_are_one_level() {
+        for (cells, expected) in [
+            ("0 1 false TRUE t", [("0", 2), ("1", 3)]),
+            ("1 true 2", [("1", 2), ("2", 1)]),
+            ("0E-10 0 1.000e+00", [("0", 2), ("1", 1)]),
+            ("\0 \x01 \0", [("false", 2), ("true", 1)]),
+            ("\x02 a", [("\x02", 1), ("a", 1)]),
+            ("1E2 100", [("100", 1), ("1E2", 1)]),
+        ] {
+            let text = format!("level,other\n{},x\n", cells.replace(' ', ",x\n"));
+            let table = Table::parse(text.as_bytes()).unwrap();
+            let found = Spellings::of(&table, 0, 0..table.rows()).0;
+            assert_eq!(found, expected.map(|(text, rows)| (text.to_owned(), rows)), "{cells:?}");
+        }
     }
 }

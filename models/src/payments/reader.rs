@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_protocols::pv4fad::messages::{MAX_ACCOUNT_BYTES, MAX_NAME_BYTES};
 use quorate_protocols::wire::Name;
 
-use super::civil::DAY_SECONDS;
+use super::civil::{DAY_SECONDS, format_date};
 use super::model::TRAINING_DAYS;
 use super::money::{Amount, Currency};
 use super::record::{ACCOUNT_COLUMNS, AccountRow, NETWORK_COLUMNS, Payment};
@@ -300,7 +300,7 @@ pub(super) fn parse_payments(
         rows: &rows,
         banks,
     };
-    let notes = table.notes().iter().cloned().chain(columns.find_rates()).collect();
+    let mut notes: Vec<_> = table.notes().iter().cloned().chain(columns.find_rates()).collect();
     let all: Vec<_> = (0..table.rows()).map(|row| columns.payment(row)).collect();
     let day = |payment: &Payment| payment.timestamp / DAY_SECONDS;
     let first = all.iter().flatten().filter(|own| own.1).map(|(payment, _)| day(payment)).min();
@@ -310,7 +310,37 @@ pub(super) fn parse_payments(
         (payment, false) if !is_later(&payment) => Err(rows.wrong(row, 12, NO_LABEL)),
         (payment, _) => Ok(payment),
     };
-    Ok(ParsedRows { rows: all.into_iter().enumerate().map(check).collect(), notes })
+    let payments: Vec<_> = all.into_iter().enumerate().map(check).collect();
+    notes.extend(describe_stray_start(&rows, &payments));
+    Ok(ParsedRows { rows: payments, notes })
+}
+
+/// Returns a note if the training days begin with a minority of the payments, over a week before the others.
+///
+/// These payments stay, because other rows must not decide whether a row counts.
+fn describe_stray_start(
+    rows: &NamedColumns,
+    payments: &[Result<Payment, LearnError>],
+) -> Option<String> {
+    // The first row and the number of payments of each day.
+    let mut days: BTreeMap<u64, (usize, usize)> = BTreeMap::new();
+    for (row, payment) in payments.iter().enumerate() {
+        if let Ok(payment) = payment {
+            days.entry(payment.timestamp / DAY_SECONDS).or_insert((row, 0)).1 += 1;
+        }
+    }
+    let (&first, &(row, _)) = days.first_key_value()?;
+    let (&last, &next) =
+        days.keys().zip(days.keys().skip(1)).find(|&(day, next)| next - day > 7)?;
+    let count_before = |end: u64| days.range(..end).map(|(_, own)| own.1).sum::<usize>();
+    let (early, all) = (count_before(next), count_before(u64::MAX));
+    (last < first + u64::from(TRAINING_DAYS) && 2 * early < all).then(|| {
+        let next = format_date(next);
+        let what = format!(
+            "starts the {TRAINING_DAYS} training days, but only {early} of {all} payments precede {next}; correct or delete them"
+        );
+        rows.wrong(row, 1, &what).to_string()
+    })
 }
 
 /// Parses a bank's table.
@@ -379,5 +409,25 @@ mod tests {
         );
         let sample = Sample::new(&payments, &HashMap::new());
         assert_eq!((sample.training, sample.test), (vec![1, 2, 3], vec![0]));
+    }
+
+    #[test]
+    fn a_stray_date_that_moves_the_training_days_is_named() {
+        let why = "starts the 21 training days, but only 1 of 3 payments precede 2026-06-01";
+        for (day, count) in
+            [("1970-01-01", 1), ("2026-05-20", 1), ("2026-05-29", 0), ("2062-06-01", 0)]
+        {
+            let lines = ["2026-06-01", day, "2026-06-02"]
+                .map(|day| format!("\nm,{day} 09:00,A,A,A1,A2,B,{day},EUR,1,EUR,1,0"));
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, NETWORK_COLUMNS.join(",") + &lines.concat()).unwrap();
+            let parsed = parse_payments(&file.path().into(), &ReadOptions::default(), None);
+            let (payments, notes) = parsed.unwrap().keep_fit().unwrap();
+            assert_eq!((payments.len(), notes.len()), (3, count), "{day}");
+            assert!(
+                notes.iter().all(|note| note.contains("line 3,") && note.contains(why)),
+                "{notes:?}"
+            );
+        }
     }
 }

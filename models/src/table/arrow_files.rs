@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 use std::fs::File;
-use std::io::{BufReader, Cursor, Read, Seek};
+use std::io::{BufReader, Cursor, Read, Seek, SeekFrom};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -99,43 +99,75 @@ impl BatchSource for TypedFile {
     }
 
     fn read(&self, columns: &[usize], visit: &mut BatchVisitor<'_>) -> Result<(), FileFault> {
+        if matches!(self.format, Format::ArrowStream) {
+            return guard(|| self.read_streams(columns, visit));
+        }
         guard(|| self.open(Some(columns))?.try_for_each(|batch| visit(&batch.map_err(damaged)?)))
     }
 }
 
 impl TypedFile {
     fn open(&self, columns: Option<&[usize]>) -> Result<Box<dyn RecordBatchReader>, FileFault> {
-        match &self.content {
-            Content::File(path, first) => {
-                let file = File::open(path)?;
-                if stamp(&file)? != *first {
-                    return Err(FileFault::new("it changed while it was read; try again"));
-                }
-                match &self.format {
-                    Format::Parquet(footer) => open_parquet(file, footer, columns),
-                    _ => self.open_arrow(Box::new(BufReader::new(file)), columns),
-                }
+        let chosen = columns.map(<[usize]>::to_vec);
+        Ok(match (&self.format, &self.content) {
+            (Format::Parquet(footer), Content::File(path, first)) => {
+                open_parquet(reopen(path, *first)?, footer, columns)?
             }
-            Content::Bytes(bytes) => match &self.format {
-                Format::Parquet(footer) => open_parquet(bytes.clone(), footer, columns),
-                _ => self.open_arrow(Box::new(Cursor::new(bytes.clone())), columns),
-            },
-        }
-    }
-
-    fn open_arrow(
-        &self,
-        input: Box<dyn Seekable>,
-        columns: Option<&[usize]>,
-    ) -> Result<Box<dyn RecordBatchReader>, FileFault> {
-        let columns = columns.map(<[usize]>::to_vec);
-        Ok(match self.format {
-            Format::ArrowStream => {
-                Box::new(StreamReader::try_new(input, columns).map_err(damaged)?)
+            (Format::Parquet(footer), Content::Bytes(bytes)) => {
+                open_parquet(bytes.clone(), footer, columns)?
             }
-            _ => Box::new(FileReader::try_new(input, columns).map_err(damaged)?),
+            (Format::ArrowFile, _) => {
+                Box::new(FileReader::try_new(self.open_bytes()?, chosen).map_err(damaged)?)
+            }
+            (Format::ArrowStream, _) => {
+                Box::new(StreamReader::try_new(self.open_bytes()?, chosen).map_err(damaged)?)
+            }
         })
     }
+
+    fn open_bytes(&self) -> Result<Box<dyn Seekable>, FileFault> {
+        Ok(match &self.content {
+            Content::File(path, first) => Box::new(BufReader::new(reopen(path, *first)?)),
+            Content::Bytes(bytes) => Box::new(Cursor::new(bytes.clone())),
+        })
+    }
+
+    /// Reads every stream of the file, because `cat` may have joined several.
+    fn read_streams(
+        &self,
+        columns: &[usize],
+        visit: &mut BatchVisitor<'_>,
+    ) -> Result<(), FileFault> {
+        let describe = |field: &Arc<Field>| (field.name().clone(), field.data_type().clone());
+        let mut input = self.open_bytes()?;
+        loop {
+            StreamReader::try_new(&mut input, Some(columns.to_vec()))
+                .map_err(damaged)?
+                .try_for_each(|batch| visit(&batch.map_err(damaged)?))?;
+            let next = SeekFrom::Start(input.stream_position()?);
+            // Padding and a repeated end marker begin no stream.
+            let head = take(&mut input, 8)?;
+            if !head.starts_with(&[0xff; 4]) || head.ends_with(&[0; 4]) {
+                return Ok(());
+            }
+            input.seek(next)?;
+            let schema = StreamReader::try_new(&mut input, None).map_err(damaged)?.schema();
+            if !schema.fields().iter().map(describe).eq(self.fields.iter().map(describe)) {
+                return Err(FileFault::new(
+                    "it joins Arrow streams whose columns differ; save each stream as a file in one folder",
+                ));
+            }
+            input.seek(next)?;
+        }
+    }
+}
+
+fn reopen(path: &Path, first: (u64, Option<SystemTime>)) -> Result<File, FileFault> {
+    let file = File::open(path)?;
+    if stamp(&file)? != first {
+        return Err(FileFault::new("it changed while it was read; try again"));
+    }
+    Ok(file)
 }
 
 trait Seekable: Read + Seek {}

@@ -7,7 +7,7 @@ use super::column::Cell;
 use super::dates::{DateOrder, Stamp, stamp};
 
 /// Marks of a missing value in any column, in their usual letter case. Any other case counts too.
-pub(crate) const MISSING_MARKS: [&str; 27] = [
+const MISSING_MARKS: [&str; 27] = [
     "",
     "?",
     // R, pandas, Python, C.
@@ -40,6 +40,14 @@ pub(crate) const MISSING_MARKS: [&str; 27] = [
     "k.a.",
     "k. a.",
 ];
+
+/// Returns the [`MISSING_MARKS`], and `.A` to `.Z`.
+pub(crate) fn list_missing_marks() -> impl Iterator<Item = String> {
+    MISSING_MARKS
+        .into_iter()
+        .map(str::to_owned)
+        .chain(('A'..='Z').map(|letter| format!(".{letter}")))
+}
 
 /// Words that mean a missing number or time, but can be a level or a class. So can any run of dashes.
 pub(crate) const GAP_WORDS: [&str; 4] = ["-", "nil", "missing", "NaT"];
@@ -104,11 +112,12 @@ pub(super) fn is_gap(text: &str) -> bool {
         || GAP_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Parses `true` and `false` in any case, and `t` and `f`. A capital letter alone has too many other meanings.
+/// Parses `true` and `false` in any case, `t` and `f`, and the bytes of MySQL's `BIT(1)`. A capital letter alone has too many
+/// other meanings.
 pub(crate) fn parse_truth(text: &str) -> Option<bool> {
     match text {
-        "t" => Some(true),
-        "f" => Some(false),
+        "t" | "\x01" => Some(true),
+        "f" | "\0" => Some(false),
         _ if text.eq_ignore_ascii_case("true") => Some(true),
         _ => text.eq_ignore_ascii_case("false").then_some(false),
     }

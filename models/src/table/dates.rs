@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cell_type::is_gap;
 use super::column::{Cell, CellStore};
+use super::zones::TimeZone;
 
 /// Which of `01/02/2026` is the day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +51,12 @@ fn parts(text: &str) -> Option<DateParts<'_>> {
     all.next().is_none().then_some(DateParts { numbers, separator })
 }
 
+/// Splits a date such as `05FEB25`.
+fn split_short_sas(text: &str) -> Option<DateParts<'_>> {
+    let [b'0'..=b'3', _, b'A'..=b'z', _, _, _, _] = text.as_bytes() else { return None };
+    Some(DateParts { numbers: [text.get(..2)?, text.get(2..5)?, text.get(5..)?], separator: ' ' })
+}
+
 /// The month of an English, German, French, Spanish or Italian name or its first letters.
 fn month_of(name: &str) -> Option<u32> {
     const NAMES: [&[&str]; 12] = [
@@ -83,7 +90,8 @@ fn date(text: &str, order: Option<DateOrder>) -> Option<NaiveDate> {
             return NaiveDate::from_ymd_opt(apart[2].parse().ok()?, month, apart[0].parse().ok()?);
         }
     }
-    let DateParts { numbers: [first, second, third], separator } = parts(text)?;
+    let DateParts { numbers: [first, second, third], separator } =
+        parts(text).or_else(|| split_short_sas(text))?;
     let number = |text: &str| {
         let fits = (1..=4).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
         fits.then(|| text.parse::<u32>().ok()).flatten()
@@ -142,10 +150,12 @@ fn day_part(text: &str) -> &str {
     let fixed = match text.as_bytes() {
         // SAS: `01JUN2026:09:30:00`.
         [_, _, month, _, _, _, _, _, b'0'..=b'9', b':', ..] if month.is_ascii_alphabetic() => 9,
+        [_, b'0'..=b'9', month, _, _, _, b'0'..=b'9', b':', ..] if month.is_ascii_alphabetic() => 7,
         // Db2: `2026-06-01-09.30.00`.
         [_, _, _, _, b'-', _, _, b'-', _, _, b'-', _, _, b'.', ..] => 10,
         // Oracle: `01-JUN-26 09.30.00 AM`.
         [_, _, b'-', _, _, _, b'-', _, _, b' ', _, _, b'.', ..] => 9,
+        [_, _, b'-', _, _, _, b'-', _, _, _, _, b' ', _, _, b'.', ..] => 11,
         _ => 0,
     };
     if fixed > 0 {
@@ -186,7 +196,8 @@ pub(super) const AMBIGUOUS_ZONE: &str = "has an ambiguous or unknown time zone; 
 enum WrittenZone {
     Absent,
     Offset(FixedOffset),
-    /// An abbreviation that is not in [`ZONES`].
+    Region(chrono_tz::Tz),
+    /// An abbreviation that is not in [`ZONES`], or an unknown region.
     Ambiguous,
 }
 
@@ -195,6 +206,25 @@ fn clock(text: &str) -> Option<(NaiveTime, WrittenZone)> {
     let text = text.trim();
     let rest =
         text.get(day_part(text).len()..)?.trim_start_matches(['T', 't', ' ', ':', '-']).trim();
+    parse_clock(rest).or_else(|| parse_regional_clock(rest))
+}
+
+/// Parses a time of day before a region, such as `11:26 US/PACIFIC` or Java's `11:26+02:00[Europe/Berlin]`.
+fn parse_regional_clock(text: &str) -> Option<(NaiveTime, WrittenZone)> {
+    let (rest, name) = text.trim_end_matches(']').rsplit_once([' ', '['])?;
+    if !name.contains('/') && name != "UTC" {
+        return None;
+    }
+    let (time, zone) = parse_clock(rest.trim_end())?;
+    if matches!(zone, WrittenZone::Offset(_)) {
+        return Some((time, zone));
+    }
+    let region = chrono_tz::TZ_VARIANTS.iter().find(|own| own.name().eq_ignore_ascii_case(name));
+    Some((time, region.copied().map_or(WrittenZone::Ambiguous, WrittenZone::Region)))
+}
+
+/// Parses a time of day, perhaps with an offset or the abbreviation of a zone.
+fn parse_clock(rest: &str) -> Option<(NaiveTime, WrittenZone)> {
     let before = rest.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let name = rest.get(before.len()..)?;
     let is_name = |known: &&str| known.eq_ignore_ascii_case(name);
@@ -221,8 +251,14 @@ fn clock(text: &str) -> Option<(NaiveTime, WrittenZone)> {
     };
     let forms =
         ["%H:%M:%S%.f", "%H:%M", "%I:%M:%S%.f %p", "%I:%M %p", "%H.%M.%S%.f", "%I.%M.%S%.f %p"];
-    let time =
-        forms.iter().find_map(|form| NaiveTime::parse_from_str(rest.trim_end(), form).ok())?;
+    let parse = |text: &str| {
+        forms.iter().find_map(|form| NaiveTime::parse_from_str(text.trim_end(), form).ok())
+    };
+    let time = parse(rest).or_else(|| {
+        // Before a fraction of a second, SQL Server writes a colon, and Oracle the locale's decimal mark.
+        let (at, _) = rest.match_indices([':', '.', ',']).nth(2)?;
+        parse(&format!("{}.{}", rest.get(..at)?, rest.get(at + 1..)?))
+    })?;
     Some((time, zone))
 }
 
@@ -255,6 +291,9 @@ pub fn stamp(text: &str, order: Option<DateOrder>) -> Option<Stamp> {
     let moment = match zone {
         WrittenZone::Absent => written,
         WrittenZone::Offset(offset) => written.and_local_timezone(offset).single()?.naive_utc(),
+        WrittenZone::Region(zone) => {
+            return TimeZone::Named(zone).to_utc(Stamp { date, time: Some(time) });
+        }
         WrittenZone::Ambiguous => return None,
     };
     Some(Stamp { date: moment.date(), time: Some(moment.time()) })
@@ -387,6 +426,15 @@ mod tests {
             "2026-06-01 09:30:00GMT",
             "1 June 2026 6:30 PM JST",
             "2026-06-01 15:00:00 +0530 IST",
+            "01JUN26:09:30:00",
+            "Jun  1 2026  9:30:00:000AM",
+            "01 Jun 2026 09:30:00:000",
+            "01.06.26 09:30:00,000000000",
+            "2026-06-01 02:30:00 America/Los_Angeles",
+            "01-JUN-26 02.30.00.000000 AM US/PACIFIC",
+            "01-JUN-2026 06.30.00 PM ASIA/TOKYO",
+            "2026-06-01T11:30+02:00[Europe/Berlin]",
+            "2026-06-01 04:30 Etc/GMT+5",
         ] {
             let Stamp { date, time } = stamp(text, None).unwrap_or_else(|| panic!("{text}"));
             assert_eq!(NaiveDateTime::new(date, time.unwrap()).to_string(), moment, "{text}");
@@ -409,7 +457,7 @@ mod tests {
 
     #[test]
     fn an_ambiguous_zone_gives_a_day_but_no_moment() {
-        for zone in ["IST", "CST", "BST", "XYZ"] {
+        for zone in ["IST", "CST", "BST", "XYZ", "Europe/Nowhere"] {
             let text = format!("01.06.2026 00:30 {zone}");
             assert!(has_ambiguous_zone(&text) && stamp(&text, None).is_none(), "{text}");
             assert_eq!(day(&text, None), NaiveDate::from_ymd_opt(2026, 6, 1), "{text}");

@@ -10,6 +10,9 @@ use super::input::TableSource;
 /// Most levels of folders. It also ends a loop of links.
 const MAX_DEPTH: usize = 16;
 
+/// Endings of the formats in which even a part without rows has bytes.
+const TYPED_ENDINGS: [&str; 7] = ["parquet", "parq", "pq", "feather", "arrow", "arrows", "ipc"];
+
 /// One of the files of a table.
 pub(super) struct TablePart<'a> {
     pub source: TableSource<'a>,
@@ -93,6 +96,11 @@ fn collect(
             collect(&path, &own, depth + 1, parts)?;
         } else if found.len() > 0 {
             parts.push(TablePart { source: TableSource::File(path), label: own });
+        } else if path.extension().is_some_and(|ending| {
+            TYPED_ENDINGS.iter().any(|typed| ending.eq_ignore_ascii_case(typed))
+        }) {
+            let what = "the file has 0 bytes, so it is cut off; write it again, or delete it";
+            return Err(FileFault::new(what).in_part(&own));
         }
     }
     Ok(())

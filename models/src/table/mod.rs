@@ -55,7 +55,7 @@ use std::sync::{Arc, OnceLock};
 
 pub use arrays::to_numpy;
 pub(crate) use cell_type::{
-    CellType, GAP_WORDS, MISSING_MARKS, TRUTH_SPELLINGS, parse_truth, whole_digits,
+    CellType, GAP_WORDS, TRUTH_SPELLINGS, list_missing_marks, parse_truth, whole_digits,
 };
 pub use cell_type::{is_missing, number};
 pub use column::{Cell, exact_number};
@@ -67,10 +67,11 @@ pub use origin::TableOrigin;
 pub use own::OwnColumns;
 pub(crate) use time_parts::{DerivedTimes, TimePart};
 pub use vectors::{EncodedLine, VectorFile};
-pub use words::{LevelIndex, spreadsheet_text};
 pub(crate) use words::{
-    are_truths, canonical, code_key, folded, meaning, name_key, natural_order, one_line, range,
+    LONGEST_SCIENTIFIC, are_truths, canonical, code_key, folded, meaning, name_key, natural_order,
+    one_line, range, shorten_number,
 };
+pub use words::{LevelIndex, spreadsheet_text};
 pub(crate) use zones::TimeZone;
 
 use builder::Builder;
@@ -663,7 +664,7 @@ impl Table {
     #[must_use]
     pub fn has_dates(&self, position: usize) -> bool {
         let shown = self.date_evidence(position);
-        shown.dates > 0 && shown.others * 20 <= shown.dates
+        are_mostly_dates(shown.dates, shown.others)
     }
 
     /// An error about a cell: file, line, column, what stands there, and what to do about it.
@@ -823,6 +824,11 @@ impl TableColumn {
     fn evidence(&self) -> &NumberFormatEvidence {
         self.evidence.get_or_init(|| NumberFormatEvidence::of(&self.store))
     }
+}
+
+/// Returns whether a column with so many dates and other cells holds dates.
+const fn are_mostly_dates(dates: usize, others: usize) -> bool {
+    dates > 0 && others * 20 <= dates
 }
 
 /// A cell's text.

@@ -67,6 +67,8 @@ fn a_folder_that_is_not_one_table_is_refused() {
         ),
         ("b.csv", "a,b\n1\n", "b.csv: line 2 has 1 cells"),
         ("b.parquet", "PAR1", "a.csv and b.parquet are not parts of one table"),
+        ("b.parquet", "", "b.parquet: the file has 0 bytes"),
+        ("b.FEATHER", "", "b.FEATHER: the file has 0 bytes"),
         ("k=1/b.csv", "a,b\n1,2\n", "partitioned by different columns"),
         ("_delta_log/0.json", "{}", "Delta format"),
         ("_temporary/0", "", "unfinished"),
@@ -254,5 +256,19 @@ mod typed {
             assert_eq!(lines(&Table::parse(&bytes.repeat(2)).unwrap()), ["a|b", "1|2", "1|2"]);
             assert!(refusal(&bytes[..bytes.len() - 5]).contains("cut off or damaged"));
         }
+    }
+
+    #[test]
+    fn joined_streams_are_one_table_if_their_columns_agree() {
+        let [all, fewer] = [batch(), batch().project(&[0]).unwrap()].map(|batch| {
+            let mut stream =
+                arrow_ipc::writer::StreamWriter::try_new(Vec::new(), &batch.schema()).unwrap();
+            stream.write(&batch).unwrap();
+            stream.into_inner().unwrap()
+        });
+        let table = Table::parse(&[all.repeat(2), vec![0; 8]].concat()).unwrap();
+        assert_eq!(lines(&table), [0, 1, 2, 1, 2].map(|row| ROWS[row]));
+        assert!(refusal(&all.repeat(2)[..all.len() + 20]).contains("cut off or damaged"));
+        assert!(refusal(&[all, fewer].concat()).contains("streams whose columns differ"));
     }
 }

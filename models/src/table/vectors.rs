@@ -5,6 +5,7 @@ use std::path::Path;
 use quorate_protocols::job::Manifest;
 
 use super::arrays::Array;
+use super::cell_type::{is_missing, parse_truth};
 use super::column::{Cell, CellStore};
 use super::file_kind::FileKind;
 use super::input::{ByteInput, TableSource};
@@ -271,7 +272,7 @@ impl TextLines {
                 names = false;
                 continue;
             };
-            if record.is_blank() || names && record.cells().all(|cell| !is_number(cell)) {
+            if record.is_blank() || names && is_header(&record) {
                 names &= record.is_blank();
                 continue;
             }
@@ -328,6 +329,24 @@ impl DecimalMarks {
         });
         values.collect()
     }
+}
+
+/// Checks whether a line has a name and no number. Skipping any other line would give its round to the next one.
+fn is_header(record: &CsvRecord<'_>) -> bool {
+    let is_value = |cell: &str| {
+        let is_error = cell.starts_with('#') && cell.ends_with(['!', '?'])
+            || cell.starts_with("##") && cell.ends_with('#')
+            || cell.starts_with("Err:");
+        // A single column may well be called `t` or `f`.
+        let is_truth = parse_truth(cell).is_some() && (cell.len() > 1 || record.count() > 1);
+        let is_dash = cell.chars().all(|c| matches!(c, '-' | '–' | '—'));
+        is_missing(cell)
+            || is_error
+            || is_truth
+            || is_dash
+            || cell.parse().is_ok_and(f64::is_infinite)
+    };
+    !record.cells().any(is_number) && !record.cells().all(is_value)
 }
 
 /// The cells of a line; separators at its end make no values.
@@ -512,5 +531,19 @@ mod tests {
             let refused = read(text, reals, None).unwrap_err();
             assert!(refused.contains(what), "{text:?}: {refused}");
         }
+    }
+
+    #[test]
+    fn a_first_line_is_skipped_only_if_it_has_a_name() {
+        let below = |first: &str| read(&format!("{first}\n4,5\n"), true, None);
+        for first in
+            ["NULL,NULL", "NaN,-inf", "#DIV/0!,#NAME?", "###,Err:502", "TRUE,false", "t,f", "-,.a"]
+        {
+            assert!(below(first).unwrap_err().contains("line 1 has"), "{first}");
+        }
+        for first in ["t,x", "a,f", "Na,K", "#in,#out"] {
+            assert_eq!(below(first), Ok(vec![vec![4.0, 5.0]]), "{first}");
+        }
+        assert_eq!(read("t\n4\n", true, None), Ok(vec![vec![4.0]]));
     }
 }

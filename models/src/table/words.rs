@@ -27,6 +27,29 @@ pub(crate) fn canonical(text: &str) -> String {
     value.map_or_else(|| text.to_owned(), printed)
 }
 
+/// Length of the longest number with an exponent that matches a level by its value.
+pub(crate) const LONGEST_SCIENTIFIC: usize = 32;
+
+/// Returns the short form of a number in a fixed format, such as `1.000000000000000000`, `1.000e+00` or `0E-10`. Codes such as
+/// `1E2` and `1E-2` have none.
+///
+/// It is no part of [`canonical`], because a stored schema may list both forms as separate levels.
+pub(crate) fn shorten_number(text: &str) -> Option<String> {
+    let value = number(text)?;
+    let Some((mantissa, exponent)) = text.trim_start_matches(['+', '-']).split_once(['e', 'E'])
+    else {
+        let short = text.trim_end_matches('0').trim_end_matches('.');
+        return (text.contains('.') && number(short).is_some()).then(|| canonical(short));
+    };
+    let is_scientific = matches!(
+        (mantissa.as_bytes(), exponent.as_bytes()),
+        ([_, b'.', ..], _) | ([_], [b'+', ..]) | ([b'0'], [b'-', ..])
+    );
+    let fits =
+        text.len() <= LONGEST_SCIENTIFIC && exponent.trim_start_matches(['+', '-']).len() <= 2;
+    (is_scientific && fits).then(|| printed(value))
+}
+
 /// What people write differently and mean alike: letter case, blanks, a point at the end, and the forms of
 /// a letter in Unicode.
 pub(crate) fn folded(text: &str) -> String {
@@ -34,7 +57,7 @@ pub(crate) fn folded(text: &str) -> String {
     let words: Vec<&str> = composed.split_whitespace().collect();
     let joined = words.join(" ");
     let plain = joined.strip_suffix('.').filter(|text| !text.is_empty()).unwrap_or(&joined);
-    canonical(plain)
+    shorten_number(plain).unwrap_or_else(|| canonical(plain))
 }
 
 /// As [`folded`], with `true` and `false` as 1 and 0. A single letter stays, because `f` can also stand beside `m`.
@@ -153,10 +176,12 @@ impl LevelIndex {
                 Cell::Number(value) => printed(value),
                 Cell::Text(text) => folded(text),
             };
-            let counts = |word: &&str| self.is_boolean || !matches!(*word, "t" | "f");
+            let counts =
+                |word: &&str| self.is_boolean || !matches!(*word, "t" | "f" | "\0" | "\x01");
             let truth = find_truth(Some(text.as_str()).filter(counts)?)?;
             let spellings = TRUTH_SPELLINGS[usize::from(truth)].into_iter().filter(counts);
-            spellings.filter_map(|word| *self.folded.get(word)?).next()
+            let digit = || self.exact.get(if truth { "1" } else { "0" }).copied();
+            spellings.filter_map(|word| *self.folded.get(word)?).next().or_else(digit)
         })
     }
 
@@ -222,6 +247,11 @@ mod tests {
             (["false", "true"], ["0", "1"]),
             (["false", "true"], ["f", "T"]),
             (["f", "t"], ["false", "1.0"]),
+            (["0", "1"], ["\0", "\x01"]),
+            (["0", "1"], ["0E-10", "1.000000000000000000"]),
+            (["false", "true"], ["0.000000000000000000", "1.000e+00"]),
+            (["0.1", "100000"], ["1.000000000000000056e-01", "1e+05"]),
+            (["0E-10", "1"], ["0", "1.0E0"]),
         ] {
             let levels = LevelIndex::new(&levels.map(str::to_owned));
             assert_eq!(cells.map(|text| levels.find(Cell::Text(text))), [Some(0), Some(1)]);
@@ -268,5 +298,18 @@ mod tests {
     fn column_names_are_words() {
         assert_eq!(name_key("Credit Limit "), name_key("credit_limit"));
         assert_ne!(name_key("limit"), name_key("limits"));
+    }
+
+    #[test]
+    fn codes_and_listed_spellings_of_a_number_stay_apart() {
+        let listed = ["0", "0E-10", "1", "1.000000000000000000", "100", "0.01"];
+        let levels = LevelIndex::new(&listed.map(str::to_owned));
+        let find = |text| levels.find(Cell::Text(text));
+        assert_eq!(listed.map(find), [0, 1, 2, 3, 4, 5].map(Some));
+        assert_eq!(["0.0", "true"].map(find), [Some(0), Some(2)]);
+        assert_eq!(
+            ["1E2", "1E-2", "100.00000000000000000001", "100.0.0", "\0"].map(find),
+            [None; 5]
+        );
     }
 }

@@ -98,18 +98,35 @@ impl ColumnRule {
 ///
 /// A word such as `Null` or `Na` can be a surname, so it is missing only if it `is_alone` in the identifier.
 fn spell_value(text: &str, order: Option<DateOrder>, is_alone: bool) -> Cow<'_, str> {
+    // `100.000` and `100,000` may be a hundred thousand.
+    let is_ungrouped = |digits: &str| digits.len() > 3 || text.len() != digits.len() + 4;
     match Cell::Text(text).classify(order) {
         CellType::Missing if is_alone || !text.chars().all(char::is_alphabetic) => "".into(),
         CellType::Number(value) => match whole_digits(text) {
-            // `100.000` may be a hundred thousand.
-            Some(digits) if digits.len() > 3 || text.len() != digits.len() + 4 => digits.into(),
+            Some(digits) if is_ungrouped(digits) => digits.into(),
             // R writes `1e+05` where that is shorter. Longer forms may have lost digits.
             None if text.contains("e+") && value.abs() < 1e15 => {
                 let digits = value.to_string();
                 if text.len() < digits.len() { digits.into() } else { text.into() }
             }
+            // Java and Spark write `1.2345678E7` from ten million on, with all digits.
+            None if text.contains('E')
+                && text.trim_start_matches('-').find('.') == Some(1)
+                && !text.contains('+')
+                && (1e7..1e15).contains(&value.abs())
+                && value.fract() == 0.0 =>
+            {
+                value.to_string().into()
+            }
             _ => text.into(),
         },
+        CellType::Text(_) if text.ends_with('0') => {
+            let units = text.trim_end_matches('0').strip_suffix(',');
+            units
+                .filter(|own| whole_digits(own) == Some(*own) && is_ungrouped(own))
+                .unwrap_or(text)
+                .into()
+        }
         // With a year of two digits, a code such as `12.03.04` would be a date too.
         CellType::Time(Stamp { date, time }) if text.contains(&date.year().to_string()) => {
             match time.filter(|time| *time != NaiveTime::MIN) {
@@ -263,6 +280,18 @@ mod tests {
         }
         for id in ["007", "100.000", "12.10", "1e5", "1.23457e+06", "12.03.04", "null"] {
             assert_eq!(identify(&format!("{id},x")), [Some(format!("{id} x"))]);
+        }
+        for (id, expected) in [
+            ("1.2345678E7", "12345678"),
+            ("1.0E7", "10000000"),
+            ("100010,00", "100010"),
+            ("100,000", "100,000"),
+            ("12,50", "12,50"),
+            ("1E7", "1e7"),
+            ("1.23457E+11", "1.23457e+11"),
+            ("9.007199254740992E15", "9.007199254740992e15"),
+        ] {
+            assert_eq!(identify(&format!("\"{id}\",x")), [Some(format!("{expected} x"))]);
         }
         assert_eq!(identify("\\N,x\n7,."), [None, None]);
     }

@@ -220,3 +220,22 @@ fn a_numeric_target_is_compared_by_its_error() {
         assert!((140.0..220.0).contains(&error), "{summary}");
     }
 }
+
+#[test]
+fn a_folder_of_parts_is_one_table() {
+    let folder = TrainingFolder::new();
+    std::fs::create_dir(folder.0.path("parts")).unwrap();
+    for name in TABLES.split(' ') {
+        folder.0.write(&format!("parts/{name}"), &folder.read(name));
+    }
+    for (arguments, why) in [
+        ("parts --out parts/model.json", "would become a part of a table"),
+        ("parts parts/a.csv b.csv", "shares files with another table"),
+    ] {
+        let (_, said) = folder.run(&format!("{arguments} --target fraud"), 1);
+        assert!(said.contains(why), "{said}");
+    }
+    let summary = folder.train("parts --target fraud --rounds 2");
+    assert_eq!(list_names(&summary), ["part-1", "part-2", "part-3"]);
+    assert_eq!(folder.count_covered_rows(), 1800);
+}

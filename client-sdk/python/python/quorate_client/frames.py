@@ -30,6 +30,8 @@ def to_frame(data: Any) -> _core.Frame:
     if hasattr(data, "reset_index"):
         # The index of a pandas frame would come along as a column. Arrow shares memory that the caller may change.
         data = data.reset_index(drop=True).copy()
+    if type(data).__module__.startswith("polars.") and hasattr(data, "schema"):
+        data = _spell_wide_integers(data)
     if hasattr(data, "__arrow_c_stream__"):
         try:
             return _core.Frame.of_arrow(data)
@@ -54,6 +56,18 @@ def to_frame(data: Any) -> _core.Frame:
         )
     _check_indexes(data)
     return _core.Frame.of_columns([(str(name), _column(data[name])) for name in data])
+
+
+def _spell_wide_integers(frame: Any) -> Any:
+    """Converts the 128-bit integers of polars, which Arrow lacks, to their digits."""
+    for name, kind in frame.schema.items():
+        if str(kind) in ("Int128", "UInt128"):
+            frame = frame.with_columns(frame[name].cast(str))
+        elif kind.is_nested() and "Int128" in str(kind):
+            raise TypeError(
+                f"column {name} holds {kind}, which Arrow lacks; pass `frame.drop({name!r})`"
+            )
+    return frame
 
 
 def _check_indexes(columns: Mapping[Any, Any]) -> None:

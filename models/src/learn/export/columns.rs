@@ -8,10 +8,11 @@ use quorate_protocols::workload::{Column, ColumnKind, Quantity, Schema};
 use super::super::LearnError;
 use super::{Holds, InputKind, ModelInput, RawColumn, TextLevels};
 use crate::table::{
-    Cell, LevelIndex, MISSING_MARKS, TRUTH_SPELLINGS, canonical, number, one_line, range,
+    Cell, LevelIndex, TRUTH_SPELLINGS, canonical, list_missing_marks, number, one_line, range,
+    shorten_number,
 };
 
-/// Length of the longest text that the table's reader compares with levels by its value.
+/// Length of the longest decimal, without final zeros, that the table's reader compares with levels by its value.
 pub(super) const LONGEST_NUMBER: usize = 16;
 
 /// Returns the columns of a schema, and an input for each of its parts in their order.
@@ -110,6 +111,7 @@ fn texts(levels: &[String]) -> TextLevels {
             level.to_uppercase(),
             title,
         ];
+        all.extend(shorten_number(level));
         if let Some(value) = number(level).filter(|value| value.fract() == 0.0) {
             all.push(format!("{value:.1}"));
         }
@@ -119,9 +121,10 @@ fn texts(levels: &[String]) -> TextLevels {
             }
         }
     }
-    let words = MISSING_MARKS.iter().chain(TRUTH_SPELLINGS.as_flattened());
+    let words =
+        list_missing_marks().chain(TRUTH_SPELLINGS.into_iter().flatten().map(str::to_owned));
     for word in words.filter(|word| !word.is_empty()) {
-        for text in [(*word).to_owned(), word.to_lowercase()] {
+        for text in [word.to_lowercase(), word] {
             spellings.extend(found.find(Cell::Text(&text)).map(|index| (text, index)));
         }
     }

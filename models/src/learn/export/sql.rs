@@ -11,7 +11,7 @@ use super::{
     DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
     Test, TextLevels, TreeDecision,
 };
-use crate::table::{GAP_WORDS, MISSING_MARKS, one_line};
+use crate::table::{GAP_WORDS, LONGEST_SCIENTIFIC, list_missing_marks, one_line};
 
 /// Largest number whose exponential a double holds with room to spare.
 const LARGEST_EXPONENT: f64 = 700.0;
@@ -146,7 +146,7 @@ fn raw(column: &RawColumn) -> String {
     let as_text = format!("TRIM(CAST({own} AS VARCHAR))");
     match &column.holds {
         Holds::Number => {
-            let gaps = MISSING_MARKS.iter().chain(&GAP_WORDS);
+            let gaps = list_missing_marks().chain(GAP_WORDS.map(str::to_owned));
             let gaps: Vec<String> = gaps.map(|mark| text(&mark.to_lowercase())).collect();
             let guard = reject_absent_column(&column.name, &as_text);
             format!(
@@ -219,6 +219,18 @@ fn detect_styled_date(as_text: &str) -> String {
     )
 }
 
+/// Returns the condition that a text is a number with an exponent, as [`crate::table::shorten_number`] accepts it.
+fn detect_scientific(as_text: &str) -> String {
+    let unsigned = format!("LTRIM({as_text}, '+-')");
+    let head = format!("LOWER(RTRIM({unsigned}, '0123456789'))");
+    format!(
+        "(LENGTH({unsigned}) - LENGTH({head}) IN (1, 2) AND LENGTH({as_text}) <= {LONGEST_SCIENTIFIC} \
+         AND LENGTH({as_text}) - LENGTH({unsigned}) < 2 AND LTRIM(SUBSTR({head}, 1, 1), '0123456789') = '' \
+         AND ({head} = '0e-' OR {head} LIKE '_e+' \
+         OR {head} LIKE '_.%' AND LTRIM(SUBSTR({head}, 3), '0123456789') IN ('e', 'e+', 'e-')))"
+    )
+}
+
 /// Returns the level of a value that the database prints in none of the known spellings, such as `02` or `2.00`.
 fn match_by_value(levels: &TextLevels, own: &str, as_text: &str) -> String {
     let (mut values, mut numbers, mut dates) = (String::new(), String::new(), String::new());
@@ -241,7 +253,8 @@ fn match_by_value(levels: &TextLevels, own: &str, as_text: &str) -> String {
         cases += &format!(
             " WHEN LENGTH({as_text}) <= {LONGEST_NUMBER} AND LENGTH({as_text}) - LENGTH({unsigned}) < 2 \
              AND {unsigned} NOT IN ('', '.') AND LTRIM(RTRIM({unsigned}, '0123456789'), '0123456789') IN ('', '.') \
-             THEN CASE CAST({as_text} AS DOUBLE PRECISION){values} ELSE {other} END"
+             OR {} THEN CASE CAST({as_text} AS DOUBLE PRECISION){values} ELSE {other} END",
+            detect_scientific(as_text)
         );
     }
     if !numbers.is_empty() {

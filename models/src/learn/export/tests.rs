@@ -55,6 +55,7 @@ fn columns_are_read_as_the_table_reads_them() {
     );
     assert_eq!((find(""), levels.missing, levels.other), (Some(4), 4, 5));
     assert_eq!((find("\\N"), find("-nan"), find("t")), (Some(4), Some(4), None));
+    assert_eq!([".a", ".Z"].map(find), [Some(4); 2]);
     assert_eq!(inputs[0].kind, InputKind::Value);
     let (columns, _) = read(texts(&["f", "t"])).unwrap();
     let Holds::Text(levels) = &columns[0].holds else { panic!("{columns:?}") };
@@ -86,5 +87,6 @@ fn an_export_asks_for_a_derived_column() {
         assert!(input.name == "at.hour" && input.holds.contains("UTC"), "{input:?}");
     }
     let sql = String::from_utf8(model.write(ExportFormat::Sql).unwrap().content).unwrap();
+    assert!(('a'..='z').all(|letter| sql.contains(&format!("'.{letter}', "))), "{sql}");
     assert!(sql.contains("the hour (0 to 23)") && sql.contains("= 'at.hour' THEN ABS("), "{sql}");
 }

@@ -10,7 +10,9 @@ use siphasher::sip::SipHasher13;
 
 use super::super::cell_type::{is_missing, parse_truth};
 use super::super::shards::{ShardRequest, Shards};
-use super::super::{Cell, CellValue, LevelIndex, Table, TableColumn, TimePart, name_key};
+use super::super::{
+    Cell, CellValue, LevelIndex, Table, TableColumn, TimePart, are_mostly_dates, name_key,
+};
 use super::{Cells, ColumnSketch, JointSketch, MANY_VALUES, RowSelection, TableSketch};
 use crate::cores::on_all_cores;
 use crate::learn::LearnError;
@@ -40,6 +42,8 @@ enum Evidence {
     /// The least and the greatest hash.
     Range(u64, u64),
     Values(Cells),
+    /// Dates, and other cells.
+    Dates(usize, usize),
 }
 
 impl Evidence {
@@ -51,6 +55,7 @@ impl Evidence {
         match self {
             Self::Votes(balance) => *balance > 0,
             Self::Range(least, greatest) => least < greatest,
+            Self::Dates(dates, others) => are_mostly_dates(*dates, *others),
             Self::Values(cells) => cells.visibility() < MANY_VALUES,
         }
     }
@@ -62,6 +67,9 @@ impl Evidence {
                 (*least, *greatest) = ((*least).min(*low), (*greatest).max(*high));
             }
             (Self::Values(sum), Self::Values(own)) => sum.add(own),
+            (Self::Dates(dates, others), Self::Dates(new_dates, new_others)) => {
+                (*dates, *others) = (*dates + new_dates, *others + new_others);
+            }
             _ => {}
         }
     }
@@ -179,7 +187,7 @@ fn add_hashes(
     let (table, column) = apart.as_ref().map_or((table, position), |apart| (apart, 0));
     let (numbers, shown) = (table.numbers(column).ok(), table.date_evidence(column));
     let has_dates =
-        judge.ask(Question::HasDates(position), Evidence::of_votes(shown.dates, 20 * shown.others));
+        judge.ask(Question::HasDates(position), Evidence::Dates(shown.dates, shown.others));
     let dates = has_dates.then(|| table.dates(column).ok()).flatten();
     let hash_number = |value: f64| {
         let mut bytes = [3; 9];

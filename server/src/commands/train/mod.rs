@@ -72,18 +72,23 @@ impl TrainArgs {
 
     /// Finds the faults of paths now, and not after the training.
     fn check_paths(&self) -> anyhow::Result<()> {
-        let mut inputs = Vec::new();
+        let mut inputs: Vec<PathBuf> = Vec::new();
         for file in &self.files {
             let found =
                 file.canonicalize().with_context(|| format!("cannot read {}", file.display()))?;
             ensure!(
-                found.is_file(),
-                "{} is not a regular file; save the table in one",
+                found.is_file() || found.is_dir(),
+                "{} is not a regular file or a folder; save the table in one",
                 file.display()
             );
             ensure!(
                 !inputs.contains(&found),
                 "{} is given twice; each bank needs its own table",
+                file.display()
+            );
+            ensure!(
+                !inputs.iter().any(|other| other.starts_with(&found) || found.starts_with(other)),
+                "{} shares files with another table; each bank needs its own table",
                 file.display()
             );
             inputs.push(found);
@@ -105,7 +110,16 @@ impl TrainArgs {
             );
         }
         let folder = self.out.parent().filter(|folder| !folder.as_os_str().is_empty());
-        let probe = tempfile::tempfile_in(folder.unwrap_or(Path::new(".")));
+        let folder = folder.unwrap_or(Path::new("."));
+        let is_in_table = folder
+            .canonicalize()
+            .is_ok_and(|own| inputs.iter().any(|input| own.starts_with(input)));
+        ensure!(
+            !is_in_table,
+            "{} would become a part of a table; choose an --out outside its folder",
+            self.out.display()
+        );
+        let probe = tempfile::tempfile_in(folder);
         probe.map(drop).with_context(|| format!("cannot write {}", self.out.display()))
     }
 }
