@@ -268,6 +268,25 @@ async fn fetch_encapsulation_key(
     Ok(Some(EncapsulationKey::clone(&*key.map_err(|e| CallError::bad_answer(&peer, &e))?)))
 }
 
+/// Rejects an X25519 key that another authority has or had. That key selects the hybrid secret, so one authority could otherwise
+/// put a secret that it knows in the place of the other's.
+async fn check_own_exchange_key(store: &Store, key: &AuthorityKey) -> Result<(), PartyError> {
+    let mut known = Vec::new();
+    for (_, pin) in store.list_records(PIN, "authority ").await? {
+        known.push(decode::<AuthorityKey>(&pin).map(|own| (own.name, own.exchange))?);
+    }
+    for signed in all_certificates(store).await? {
+        known.push(signed.peek().map(|own| (own.authority, own.exchange))?);
+    }
+    match known.iter().find(|(name, exchange)| *name != key.name && *exchange == key.exchange) {
+        Some((other, _)) => Err(PartyError::Config(format!(
+            "authorities {other} and {} announce the same X25519 key; report this to both operators",
+            key.name
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Sends the encapsulation that belongs to a party's certificate, and returns the write that keeps both.
 pub(crate) async fn keep_hybrid_certificate(
     (store, http): (&Store, &Transport),
@@ -285,6 +304,7 @@ pub(crate) async fn keep_hybrid_certificate(
     if known.as_ref() == Some(signed) {
         return Ok(Batch::new());
     }
+    check_own_exchange_key(store, &authority.key).await?;
     let mut record = encode(signed);
     if let Some(key) = fetch_encapsulation_key(http, authority, was_hybrid).await? {
         let own = (&*keys.identity, &signed.peek()?.entry);
@@ -307,7 +327,7 @@ pub(crate) async fn load_hybrid_keys(
         let (signed, Some(key)) = read_certificate(&record)? else { continue };
         let Enrolled { entry, exchange, .. } = signed.peek()?;
         if entry == own && !keys.identity.is_hybrid_with(&exchange) {
-            Encapsulation::make((&keys.identity, &own), exchange, &key)?;
+            keys.identity.add_hybrid(&exchange, key.derive_secret(&keys.identity, &exchange)?.0);
         }
     }
     Ok(())

@@ -458,6 +458,12 @@ impl CsvTrainer {
         self.rows.as_ref().context("no rows")
     }
 
+    /// Returns the rows on which the party compares the joint model with its own, if the job has validation rows.
+    fn sample_compared_rows(&mut self, job: &Manifest) -> anyhow::Result<Option<&Dataset>> {
+        let rows = &self.rows(job)?.data;
+        Ok(job.workload.holds_out().then(|| rows.sample()).transpose()?)
+    }
+
     /// Compares the table with those that the party gave before.
     fn examine(
         &self,
@@ -621,8 +627,8 @@ impl LocalTraining for CsvTrainer {
         state: &ModelState,
     ) -> anyhow::Result<Option<JointAndOwn>> {
         let party = self.party.clone();
-        let rows = self.rows(job)?;
-        Ok(compare(&job.workload, &job.code, state, rows.data.sample()?, party.as_str())?)
+        let Some(rows) = self.sample_compared_rows(job)? else { return Ok(None) };
+        Ok(compare(&job.workload, &job.code, state, rows, party.as_str())?)
     }
 
     fn compare_errors(
@@ -631,8 +637,8 @@ impl LocalTraining for CsvTrainer {
         state: &ModelState,
     ) -> anyhow::Result<Option<JointAndOwnErrors>> {
         let party = self.party.clone();
-        let rows = self.rows(job)?;
-        Ok(compare_errors((&job.workload, &job.code), state, rows.data.sample()?, party.as_str())?)
+        let Some(rows) = self.sample_compared_rows(job)? else { return Ok(None) };
+        Ok(compare_errors((&job.workload, &job.code), state, rows, party.as_str())?)
     }
 
     fn doubts(&mut self, job: &Manifest, state: &ModelState) -> anyhow::Result<Vec<String>> {
@@ -641,18 +647,18 @@ impl LocalTraining for CsvTrainer {
         }
         // The job is done, and the comparisons need the memory.
         self.learner = None;
-        let rows = &self.rows(job)?.data;
-        let (sample, mut found) = (rows.sample()?, Vec::new());
-        if job.workload.holds_out() && sample.rows < rows.rows() {
+        let compared = self.sample_compared_rows(job)?.map(|sample| sample.rows);
+        let (rows, mut found) = (&self.rows(job)?.data, Vec::new());
+        if let Some(compared) = compared.filter(|compared| *compared < rows.rows()) {
             found.push(format!(
-                "the comparison with a model of our own uses {} of our {} rows, so it favours the joint model",
-                sample.rows,
+                "the comparison with a model of our own uses {compared} of our {} rows, so it favours the joint model",
                 rows.rows()
             ));
         }
         // Noise alone can make a model expect too many cases.
         if job.privacy.noise().is_none() {
-            found.extend(doubt_joint_labels(&job.workload, &job.code, state, sample)?);
+            let sample = rows.thin_out()?;
+            found.extend(doubt_joint_labels(&job.workload, &job.code, state, &sample)?);
         }
         Ok(found)
     }

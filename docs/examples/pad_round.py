@@ -148,7 +148,7 @@ def compute_tag(key: bytes, label: bytes, vector: bytes, parties: list[str]) -> 
     """Returns the polynomial of a vector plus the masks of these parties."""
 
     def derive(domain: str, party: str) -> int:
-        terms = hash_parts(domain, uint(32, ROUND), label, uint(64, len(vector)), party)
+        terms = hash_parts(domain, ZERO, label, uint(64, len(vector)), party)
         return read_element(expand(key, terms))
 
     point, words, value = derive("tag-point/1", ""), read_words(vector), 0
@@ -203,7 +203,7 @@ def run_round(given: dict[str, bytes]) -> dict[str, bytes]:
         for authority, share, key in zip(authorities, shares, shared[party.name], strict=True):
             pad = expand(key, b"quorate/tag-share-pad/1" + job)
             covered = bytes(a ^ b for a, b in zip(share, pad, strict=True))
-            body = encode(job, party.entry, hash_parts("tag-share-hash/1", share), covered)
+            body = encode(job, party.entry, hash_parts("tag-share-hash/1", share), covered, 1)
             send(f"{party.name}/{authority.name}/share", authority, "tag-key-share/1", body)
     tag_key = hash_parts("tag-key/1", *shares)
     key_id = hash_parts("tag-key-id/1", tag_key)

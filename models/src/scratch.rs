@@ -1,4 +1,4 @@
-//! Implements the scratch file that holds a large table while a job runs.
+//! Implements the scratch file that holds a large table while a job runs. The system caches it for as long as memory allows.
 //!
 //! # Security
 //! The file has no name, and is encrypted with a key that exists only in memory. So no row outlives the process.
@@ -9,9 +9,11 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use rand_chacha::ChaCha12Rng;
-use rand_core::{Rng as _, SeedableRng as _};
+use chacha20::ChaCha12;
+use chacha20::cipher::{KeyIvInit as _, StreamCipher as _};
 use zeroize::Zeroizing;
+
+use crate::learn::LearnError;
 
 /// Keeps pieces of bytes in a temporary file, or in memory if there is no file or it is full.
 #[derive(Default)]
@@ -35,8 +37,12 @@ impl Scratch {
         Self { file: file.map(Mutex::new), key, end: AtomicU64::new(0) }
     }
 
+    pub(crate) const fn has_file(&self) -> bool {
+        self.file.is_some()
+    }
+
     pub(crate) fn store(&self, mut bytes: Vec<u8>) -> Piece {
-        if self.file.is_none() {
+        if !self.has_file() {
             return Piece::Memory(bytes);
         }
         let (start, len) = (self.end.fetch_add(bytes.len() as u64, Ordering::Relaxed), bytes.len());
@@ -48,12 +54,20 @@ impl Scratch {
         Piece::Memory(bytes)
     }
 
-    pub(crate) fn load<'a>(&self, piece: &'a Piece) -> io::Result<Cow<'a, [u8]>> {
+    pub(crate) fn load<'a>(&self, piece: &'a Piece) -> Result<Cow<'a, [u8]>, LearnError> {
         match *piece {
             Piece::Memory(ref bytes) => Ok(Cow::Borrowed(bytes)),
             Piece::Disk { start, len } => {
-                let mut bytes = vec![0; len];
-                self.access(start, |file| file.read_exact(&mut bytes))?;
+                let mut bytes = Vec::with_capacity(len);
+                let read = |file: &mut File| match file.take(len as u64).read_to_end(&mut bytes)? {
+                    read if read == len => Ok(()),
+                    _ => Err(io::ErrorKind::UnexpectedEof.into()),
+                };
+                self.access(start, read).map_err(|source| {
+                    let path =
+                        format!("the table's scratch file in {}", std::env::temp_dir().display());
+                    LearnError::Io { path, source }
+                })?;
                 self.apply_cipher(start, &mut bytes);
                 Ok(Cow::Owned(bytes))
             }
@@ -69,12 +83,9 @@ impl Scratch {
 
     /// The start of a piece is its nonce.
     fn apply_cipher(&self, start: u64, bytes: &mut [u8]) {
-        let (mut stream, mut pad) = (ChaCha12Rng::from_seed(*self.key), [0; 4096]);
-        stream.set_stream(start);
-        for bytes in bytes.chunks_mut(pad.len()) {
-            stream.fill_bytes(&mut pad);
-            bytes.iter_mut().zip(&pad).for_each(|(byte, pad)| *byte ^= pad);
-        }
+        let mut nonce = [0; 12];
+        nonce[..8].copy_from_slice(&start.to_le_bytes());
+        ChaCha12::new((&*self.key).into(), &nonce.into()).apply_keystream(bytes);
     }
 }
 

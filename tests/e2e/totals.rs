@@ -1,23 +1,29 @@
 //! Verified totals and hybrid keys, with real parties behind a proxy that lies as the aggregator or poses as an earlier version.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 
 use anyhow::{Context as _, Result};
-use quorate_client::api::PartyView;
+use quorate_client::api::{AverageTable, JobSpec, PartyView};
 use quorate_client::identity::StoredIdentity;
 use quorate_client::party::{Party, PartyConfig, PartyError, PartyEvent};
-use quorate_client::store::Store;
+use quorate_client::store::{Batch, Store};
+use quorate_client::trainer::CsvTrainer;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::tag::Tag;
 use quorate_protocols::enrol::Enrolled;
+use quorate_protocols::job::{AuthorityKey, Outcome};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::round::totals::TAGS_FIRST;
 use quorate_protocols::wire::{Signed, decode, decode_first, encode};
+use quorate_protocols::workload::{BoostSpec, Workload};
 use quorate_tests::sim::lab::bulk;
 
-use crate::harness::{Deployment, all_equal, check_exact, spec, unlocked, vector};
+use crate::endings::{ended, tables, training};
+use crate::harness::{
+    Deployment, TrainingGate, all_equal, check_exact, name, spec, unlocked, vector,
+};
 use crate::sight::altered;
 
 const DIM: u64 = 3;
@@ -107,6 +113,10 @@ async fn every_party_catches_a_changed_word_an_omitted_member_and_a_replay() -> 
 async fn totals_without_tags_cause_one_warning_or_are_refused() -> Result<()> {
     let world = Deployment::one(None).await?;
     let (old, _) = altered(world.aggregator.addr(), |bytes| hide(bytes, b"?tag_key=")).await?;
+    let (classical, _) =
+        altered(world.authorities[0].addr(), |bytes| hide(bytes, b"/encapsulation-key ")).await?;
+    // The old party enrols after the authority has approved its job.
+    let mixed = world.create(&spec(2, 2, DIM, 2)).await?;
     let (notes, mut parties) = (Arc::new(AtomicUsize::new(0)), Vec::new());
     for party in PARTIES {
         let (mut config, notes) = (world.config(party)?, Arc::clone(&notes));
@@ -117,6 +127,7 @@ async fn totals_without_tags_cause_one_warning_or_are_refused() -> Result<()> {
         });
         if party == "p2" {
             config.aggregator.clone_from(&old);
+            config.authorities = vec![classical.clone()];
         }
         parties.push(world.connect(config).await?);
     }
@@ -131,13 +142,17 @@ async fn totals_without_tags_cause_one_warning_or_are_refused() -> Result<()> {
     check_exact(&all_equal(spawn(job, &parties[..2])).await?, 2, DIM, 2)?;
     assert_eq!(notes.load(Ordering::SeqCst), 0);
 
-    let job = world.create(&spec(2, 2, DIM, 2)).await?;
-    check_exact(&all_equal(spawn(job, &parties[1..])).await?, 2, DIM, 2)?;
+    check_exact(&all_equal(spawn(mixed, &parties[1..])).await?, 2, DIM, 2)?;
     assert_eq!(notes.load(Ordering::SeqCst), 2);
 
     let mut running = spawn(world.create(&spec(3, 3, DIM, 1)).await?, &parties);
     assert_eq!(code(running.remove(0).await?), Some(Code::BelowMinima));
     running.iter().for_each(|run| run.abort());
+
+    // Its untagged rounds stay readable after its removal.
+    let url = format!("{}/v1/parties/p2", world.authorities[0].url());
+    reqwest::Client::new().delete(url).send().await?.error_for_status()?;
+    check_exact(&world.sum("late", mixed, DIM, |_| Ok(())).await?.await??, 2, DIM, 2)?;
     Ok(())
 }
 
@@ -177,5 +192,145 @@ async fn only_new_keys_are_hybrid_and_a_party_never_goes_back() -> Result<()> {
         store.close().await;
     }
     assert_eq!(world.records(0, "encapsulation").await?, ["p1/0/0"]);
+    Ok(())
+}
+
+/// Connects a party through a proxy in front of the aggregator.
+async fn connect_behind(world: &Deployment, party: &str, alter: fn(&mut [u8])) -> Result<Party> {
+    let (aggregator, _) = altered(world.aggregator.addr(), alter).await?;
+    world
+        .connect(PartyConfig {
+            aggregator,
+            allow_repeated_plaintexts: true,
+            ..world.config(party)?
+        })
+        .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_aggregator_that_has_announced_tags_cannot_switch_them_off() -> Result<()> {
+    static IS_OLD: AtomicBool = AtomicBool::new(true);
+    let pose = |bytes: &mut [u8]| {
+        if IS_OLD.load(Ordering::SeqCst) {
+            hide(bytes, b"?tags=");
+        }
+    };
+    let ((world, _), mut parties) = (Deployment::one_behind(pose).await?, Vec::new());
+    for party in ["p0", "p1"] {
+        parties.push(connect_behind(&world, party, |bytes| hide(bytes, b"?tag_key=")).await?);
+    }
+    for (is_old, is_caught) in [(true, false), (false, true), (true, true)] {
+        IS_OLD.store(is_old, Ordering::SeqCst);
+        let job = world.create(&spec(2, 2, DIM, 1)).await?;
+        // The first party to leave may end the attempt before the other has seen it.
+        parties[1].enter(job).await?;
+        let spawn = |at: usize| Deployment::spawn_sum(parties[at].clone(), job, DIM, |_| Ok(()));
+        if is_caught {
+            assert_eq!(code(spawn(0).await?), Some(Code::CheckSlot));
+        } else {
+            check_exact(&all_equal(vec![spawn(0), spawn(1)]).await?, 1, DIM, 2)?;
+        }
+    }
+    Ok(())
+}
+
+/// Changes the results in a view without making it longer. The party then downloads the sums.
+fn change_results(bytes: &mut [u8], change: fn(&mut Vec<Signed<ResultRecord>>)) -> Option<()> {
+    let start = bytes.windows(4).position(|four| four == b"\r\n\r\n").map_or(0, |end| end + 4);
+    let body = bytes[start..].strip_prefix(&[TAGS_FIRST])?;
+    let ((mut tags, mut view), _) = decode_first::<(Vec<Option<Tag>>, PartyView)>(body).ok()?;
+    change(&mut view.results);
+    tags = view.results.iter().map(|own| tags[own.peek().unwrap().round as usize]).collect();
+    let changed = encode(&(TAGS_FIRST, tags, view));
+    bytes[start..][..changed.len()].copy_from_slice(&changed);
+    Some(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_party_accepts_an_early_end_only_with_all_its_tagged_results() -> Result<()> {
+    let world = Deployment::one(None).await?;
+    let table = AverageTable { dim: DIM, rounds: 9, max_rows: 10 };
+    let job = world.create(&JobSpec::of_average("means", 2, table)).await?;
+    // The third mean equals the first, which ends the job.
+    let run = async |party: Party, values: &[f32]| {
+        let mut rounds = party.rounds(job).await?;
+        for value in values {
+            rounds.average(&mut [*value; 3], 1).await?;
+        }
+        rounds.finish().await.map(|finished| (finished.outcome, finished.rounds))
+    };
+    let (first, second) =
+        (connect_behind(&world, "p0", |_| ()).await?, connect_behind(&world, "p1", |_| ()).await?);
+    let (first, second) =
+        tokio::try_join!(run(first, &[1.0, 2.0, 3.0]), run(second, &[3.0, 4.0, 1.0]))?;
+    for finished in [first, second, run(world.party("late").await?, &[]).await?] {
+        assert_eq!(finished, (Outcome::Done, 3));
+    }
+
+    let lies: [fn(&mut [u8]); 3] = [
+        |bytes| _ = change_results(bytes, |results| results[2] = results[1].clone()),
+        |bytes| _ = change_results(bytes, |results| results.truncate(2)),
+        |bytes| hide(bytes, b"?tags="),
+    ];
+    for (lie, words) in
+        lies.into_iter().zip(["a result twice", "after 2 of 9 rounds", "has no tag"])
+    {
+        let party = connect_behind(&world, &words.replace(' ', "-"), lie).await?;
+        let why = run(party, &[]).await.err().context(words)?;
+        assert!(why.to_string().contains(words), "{why}");
+    }
+
+    // An authority with hybrid keys is not too old for tags.
+    let (old, _) = altered(world.authorities[0].addr(), |bytes| hide(bytes, b"/tag-keys/")).await?;
+    let party =
+        world.connect(PartyConfig { authorities: vec![old], ..world.config("p2")? }).await?;
+    assert!(matches!(run(party, &[]).await, Err(PartyError::Call(_))));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_is_on_time_takes_no_signed_model() -> Result<()> {
+    static LAST_SUM: OnceLock<String> = OnceLock::new();
+    static SIGNED: LazyLock<TrainingGate> = LazyLock::new(TrainingGate::default);
+    fn withhold(bytes: &mut [u8]) {
+        hide(bytes, b"sum=true");
+        let last = LAST_SUM.wait().as_bytes();
+        if crate::sight::holds(bytes, last) {
+            tokio::task::block_in_place(|| SIGNED.pass());
+            hide(bytes, last);
+        }
+    }
+    let (world, dir) = (Deployment::one(None).await?, tempfile::tempdir()?);
+    let schema = training(1, 1.0)?.train.context("the example trains")?.schema;
+    let trees =
+        BoostSpec { trees: 1, depth: 2, bins: 16, pair_bits: 9, ..BoostSpec::default_for(schema) };
+    LAST_SUM.get_or_init(|| format!("/results/{}", trees.rounds() - 1));
+    let job = world.create(&JobSpec::of_workload("trees", 3, Workload::Boost(trees))).await?;
+    let mut running = Vec::new();
+    for (party, file) in PARTIES.into_iter().zip(&tables(dir.path())?) {
+        let trainer = CsvTrainer::new(name(party), file);
+        let party =
+            connect_behind(&world, party, if party == "p0" { withhold } else { |_| () }).await?;
+        running.push(tokio::spawn(async move { party.run(job, trainer).await }));
+    }
+    let cheated = running.remove(0);
+    let others = ended(running).await;
+    SIGNED.open();
+    assert_eq!((others?.0, code(cheated.await?)), (Outcome::Done, Some(Code::CheckSlot)));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_authority_gets_a_secret_under_the_exchange_key_of_another() -> Result<()> {
+    let world = Deployment::one(None).await?;
+    let info = reqwest::get(format!("{}/v1/authority", world.authorities[0].url())).await?;
+    let info: quorate_client::api::AuthorityInfo = serde_json::from_slice(&info.bytes().await?)?;
+    let victim = AuthorityKey { name: name("victim"), ..info.key() };
+    let store = Store::open(&world.config("p0")?.store).await?;
+    store.commit(Batch::new().put_record("pin", "authority victim", encode(&victim))).await?;
+    store.close().await;
+    let refused = world.party("p0").await.err().context("one key for two authorities")?;
+    assert!(refused.to_string().contains("the same X25519 key"), "{refused}");
+    assert!(world.records(0, "encapsulation").await?.is_empty());
     Ok(())
 }

@@ -4,7 +4,7 @@
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{FinalModel, JobSpec};
 use quorate_client::blob::MESSAGE_BYTES_HEADER;
-use quorate_client::store::Batch;
+use quorate_client::store::{Batch, Store};
 use quorate_client::trainer::CsvTrainer;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::round::aggregator::Outcome;
@@ -14,7 +14,7 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use crate::boost::PausedTrainer;
 use crate::endings::{PARTIES, ended, tables, training};
 use crate::harness::{
-    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, name, spec, until,
+    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, name, spec, unlocked, until,
 };
 use crate::restart::submitted;
 use crate::sight::{altered, holds};
@@ -159,6 +159,20 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
         let (party, trainer) = (world.party("p0").await?, CsvTrainer::new(name("p0"), &files[0]));
         let returned = tokio::spawn(async move { party.run(job, trainer).await });
         assert_eq!(ended(vec![returned]).await?, computed);
+    }
+
+    // Nothing vouches for the signed model at a party that has no trace of an upload.
+    let folder = world.config("p1")?.store;
+    unlocked(&folder).await?;
+    let store = Store::open(&folder).await?;
+    store.commit(Batch::new().del_job(&job.to_string())).await?;
+    store.close().await;
+    for (own, words) in [("p0", "--require-verified"), ("p1", "knows nothing"), ("p3", "erased")] {
+        let party = world.party(own).await?;
+        party.require_verified(own == "p0");
+        let refused = party.run(job, CsvTrainer::new(name(own), &files[1])).await;
+        let why = refused.err().context(own)?.to_string();
+        assert!(why.contains(words), "{own}: {why}");
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! Runs the round of docs/spec/pad.md on the real machines. docs/examples/pad_round.py recomputes the same transcript.
 
+use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{PadSuite, Ring};
 use quorate_crypto::tag::{TAG_BYTES, Tag};
 use quorate_protocols::machine::{Output, Peer};
@@ -74,7 +75,8 @@ impl RecordedRound {
         let blind =
             keys.identity.derive_seed("quorate/blind/1", &[&label.0[..], &nonce.0].concat());
         upload.extend(blind.expose());
-        let (lab, terms) = (&self.stage.lab, TaggedSum { round: 0, label, len: plaintext.len });
+        let (lab, terms) =
+            (&self.stage.lab, TaggedSum { previous: Hash([0; 32]), label, len: plaintext.len });
         let (key, shared) = (lab.tag_key(party), lab.shared_keys(keys));
         let mut tag = terms.begin_tag(&lab.manifest, (&key, &name), (&shared, nonce));
         tag.absorb(&plain);

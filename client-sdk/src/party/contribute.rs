@@ -22,7 +22,6 @@ use super::job::JoinedJob;
 use super::recomputing::HeldVectors;
 use super::records::keep;
 use super::reuse_guard::{NUMBERS, Use};
-use super::totals::UNTAGGED;
 use super::training::{Plaintext, RoundPlaintext, Void};
 use super::{PartyError, PartyEvent};
 use crate::blob::{BRIEF_BYTES, Blob, BlobReader, WipedBytes};
@@ -76,7 +75,7 @@ impl Contributor {
             return Ok(label);
         }
         if !job.manifest.is_tagged(&fields) {
-            job.party.tag_keys.check_optional(UNTAGGED)?;
+            job.check_may_lack_tags(fields.round).await?;
         }
         let rejection = job.apply(RoundPartyEvent::Open(open.clone()), Batch::new()).await?;
         job.forget_counted(&open.peek()?).await?;
@@ -268,16 +267,15 @@ impl Contributor {
             return Ok(None);
         }
         job.note_counted().await?;
-        let mut tag = None;
-        if let Some(mut polynomial) = job.begin_tag(round, (label, nonce), plaintext.len)? {
+        let (shared, mut tag) = (job.shared_keys()?, None);
+        if let Some(mut polynomial) = job.begin_tag((label, nonce), plaintext.len, &shared)? {
             (tag, bytes) = working(bytes.0.len() <= BRIEF_BYTES, move || {
                 polynomial.absorb(&bytes.0);
                 (Some(polynomial.finish()), bytes)
             })
             .await?;
         }
-        let (pads, trailer) =
-            ((job.shared_keys()?, nonce), job.make_trailer((label, nonce), is_extended, tag));
+        let (pads, trailer) = ((shared, nonce), job.make_trailer((label, nonce), is_extended, tag));
         let output = (job.party.store.blobs(), space.as_str());
         Ok(Some(encrypt_in_place(scheme, context, pads, bytes, trailer, output).await?))
     }
@@ -412,17 +410,18 @@ impl JoinedJob<'_> {
         let plain = self.reader(&space, plaintext).await?;
         let output = (self.party.store.blobs(), space.as_str());
         let identity = &self.party.keys.identity;
+        let mut tag = None;
         let cover = if self.manifest.is_threshold() {
             let binding = reply_binding(&label, self.machine.name(), &nonce);
             Cover::PublicKey(identity, binding)
         } else if self.manifest.is_masked() {
             Cover::Masks(self.key_share().await??)
         } else {
-            Cover::Pads(self.shared_keys()?, nonce)
-        };
-        let tag = match self.begin_tag(round, (label, nonce), plaintext.len)? {
-            Some(polynomial) => Some(tag_plaintext(polynomial, &plain).await?),
-            None => None,
+            let shared = self.shared_keys()?;
+            if let Some(polynomial) = self.begin_tag((label, nonce), plaintext.len, &shared)? {
+                tag = Some(tag_plaintext(polynomial, &plain).await?);
+            }
+            Cover::Pads(shared, nonce)
         };
         let trailer = self.make_trailer((label, nonce), is_extended, tag);
         Ok(submission_to_bulk(scheme, context, cover, &plain, trailer, output).await?)

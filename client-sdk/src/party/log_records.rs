@@ -5,7 +5,7 @@ use std::path::Path;
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::internal::{
-    format_confirmation, format_during, format_reused, select_log_keys,
+    format_confirmation, format_during, format_reused, format_totals, select_log_keys,
 };
 use quorate_protocols::job::RosterEntry;
 use quorate_protocols::round::messages::ResultRecord;
@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::PartyError;
 use super::records::{MACHINE, RESULT};
 use super::sums::SIGNED_MODEL;
+use super::totals::VERIFIED;
 use crate::accountant::JOB_CHARGES;
 use crate::api::Hex32;
 use crate::store::{StoreError, folder};
@@ -79,6 +80,8 @@ async fn read_confirmed(dir: &Path, job: &str, wants_models: bool) -> Result<Str
         folder::records(dir, SIGNED_MODEL).await?.into_iter().map(|(id, _)| id).collect();
     let unlogged: BTreeSet<String> =
         folder::records(dir, UNLOGGED).await?.into_iter().map(|(id, _)| id).collect();
+    let verified: BTreeSet<String> =
+        folder::records(dir, VERIFIED).await?.into_iter().map(|(id, _)| id).collect();
     // A set with several results was reused.
     let mut uses = BTreeMap::<Hash, u32>::new();
     for record in results.values().filter(|_| !unlogged.is_empty()) {
@@ -99,8 +102,9 @@ async fn read_confirmed(dir: &Path, job: &str, wants_models: bool) -> Result<Str
         // The party cannot vouch for a model that it took from the aggregator.
         let has_computed = accepted.len() == machine.next_round() as usize && !taken.contains(&id);
         confirmed.model = (wants_models && has_computed).then_some(machine.state());
-        if !accepted.is_empty() {
+        if let Some(last) = accepted.last() {
             lines += &format_confirmation(confirmed, &accepted, !unlogged.contains(&id))?;
+            lines += &format_totals(machine.name(), last, verified.contains(&id))?;
         }
         for result in accepted.iter().filter(|_| unlogged.contains(&id)) {
             let result = result.peek()?;

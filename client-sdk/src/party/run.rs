@@ -104,6 +104,7 @@ impl<'a> JobRun<'a> {
         trainer: Box<dyn LocalTraining>,
     ) -> Result<Finished, PartyError> {
         self.job.load_tag_key().await?;
+        self.job.check_stored_totals().await?;
         self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
         let memory = self.job.party.memory(&self.job.manifest).await?;
         let mut training = TrainerSlot::new(trainer, memory.clone());
@@ -150,6 +151,9 @@ impl<'a> JobRun<'a> {
                 self.contributor.held = HeldVectors::default();
             }
             if let Some(outcome) = view.outcome {
+                if outcome == Outcome::Done {
+                    Box::pin(self.results.check_done(&mut self.job)).await?;
+                }
                 // A job can fail because this party's owner has not agreed to be seen alone.
                 if outcome != Outcome::Cancelled {
                     if let Some(memory) = &memory {

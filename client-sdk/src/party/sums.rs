@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
 use super::records::{BULK, GARBAGE, RESULT, kept, records, sum_space};
-use super::totals::UNTAGGED;
+use super::totals::{UNTAGGED, VERIFIED};
 use super::{PartyError, PartyEvent, SumResult};
 use crate::api::{
     FinalModel, Hex32, MAX_FINAL_MODEL_BYTES, MAX_VIEW_RESULTS, PartyView, ViewQuery,
@@ -35,6 +35,10 @@ use crate::vectors::{self, bulk_info, load_state, store_job_state};
 
 /// Kind of the records of jobs whose model this party took from the aggregator, by job.
 pub(super) const SIGNED_MODEL: &str = "signed-model";
+/// Kind of the empty records of jobs that ended early because their model came back, by job.
+const CONVERGED: &str = "job-converged";
+/// Half the time for which an aggregator keeps the sums of an ended job for its members.
+const KEPT_MS: u64 = 300_000;
 
 /// A long sum that follows a view in the same response and was not read yet.
 #[derive(Default)]
@@ -57,6 +61,7 @@ struct Ahead {
     model: Arc<ModelState>,
     events: Vec<PartyEvent>,
     has_warned: bool,
+    stands_still: bool,
 }
 
 /// The results that a party has accepted, and the model that follows from them.
@@ -71,6 +76,10 @@ pub(super) struct AcceptedResults {
     tags: BTreeMap<u32, Tag>,
     /// Whether the last total was unverified, so that the owner has had a warning.
     has_warned: bool,
+    /// Whether the last result of this run has left the model as it was.
+    stands_still: bool,
+    /// When this run last saw the job running.
+    running_ms: Option<u64>,
     /// Hears how many rounds' results are stored.
     pub(super) told: Option<watch::Sender<u32>>,
     pace: Pace,
@@ -86,6 +95,8 @@ impl AcceptedResults {
             arriving: ArrivingSum::default(),
             tags: BTreeMap::new(),
             has_warned: false,
+            stands_still: false,
+            running_ms: None,
             told: None,
             pace: Pace::default(),
         };
@@ -151,6 +162,9 @@ impl AcceptedResults {
             let round = record.peek().map_err(|e| bad(&e))?.round;
             self.tags.extend(tag.map(|tag| (round, tag)));
         }
+        if view.outcome.is_none() {
+            self.running_ms = Some(sent);
+        }
         job.party.check_clock(AGGREGATOR, sent, view.now_ms);
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
@@ -184,6 +198,7 @@ impl AcceptedResults {
             model: Arc::clone(&self.model),
             events: Vec::new(),
             has_warned: self.has_warned,
+            stands_still: false,
         };
         let mut held: Option<Signed<ResultRecord>> = None;
         loop {
@@ -231,6 +246,7 @@ impl AcceptedResults {
         job.machine.apply(job.party.recorder(&job.id), step).await?;
         (self.model, self.stored_model) = (ahead.model, stored_model);
         (self.tags, self.has_warned) = (BTreeMap::new(), ahead.has_warned);
+        self.stands_still = ahead.stands_still;
         job.recent.clear();
         if let Some(told) = &self.told {
             told.send_replace(job.machine.next_round());
@@ -265,17 +281,15 @@ impl AcceptedResults {
         newest: bool,
     ) -> Result<Ahead, PartyError> {
         let fields = record.verify(&job.manifest.aggregator)?;
-        let event = |state| RoundPartyEvent::Result { record: record.clone(), state };
         // The record is checked before its sum is fetched.
-        let mut accepted = job.ahead(PartyJob::clone(&ahead.step.next), event(Hash([0; 32])))?;
-        if let Some(rejection) = rejected(&accepted.outputs) {
-            job.party.recorder(&job.id).log(&accepted.outputs).await?;
-            return Err(rejection.clone().into());
-        }
+        let mut accepted = job.accept(&ahead.step.next, &record, Hash([0; 32])).await?;
         let round = fields.round;
         let (members, purpose) = (fields.members.len(), job.manifest.workload.purpose(round));
         let (mut advanced, mut batch, mut warns) = (None, Batch::new(), false);
         let workload = &job.manifest.workload;
+        if round == 0 && job.tag_key.is_some() {
+            batch = batch.put_record(VERIFIED, &job.id, Vec::new());
+        }
         // The newest model follows from the moments and the last sum that changed it.
         let passed_over = purpose == Some(Purpose::Train)
             && !newest
@@ -283,15 +297,8 @@ impl AcceptedResults {
             && workload.model_round(round.saturating_add(1)) != round;
         if !passed_over {
             let (manifest, model) = (&job.manifest, &ahead.model);
-            let tag = job.tag_key.as_ref().zip(self.tags.get(&round));
-            let tag = tag.map(|(key, tag)| SumCheck::new(manifest, key, &fields, *tag));
+            let tag = self.begin_check(job, &ahead.step.next, &fields).await?;
             let is_unverified = tag.is_none() && manifest.allows_tags();
-            if is_unverified {
-                if job.tag_key.is_some() {
-                    ahead.step.next.check_untagged(&fields)?;
-                }
-                job.party.tag_keys.check_optional(UNTAGGED)?;
-            }
             (warns, ahead.has_warned) = (is_unverified && !ahead.has_warned, is_unverified);
             let sum = self.fetch_sum(job, round, &fields.sum).await?;
             let step = vectors::verify_and_advance(manifest, model, round, members, (&sum, tag));
@@ -304,7 +311,8 @@ impl AcceptedResults {
                     return Err(rejection.into());
                 }
             };
-            accepted = job.ahead(PartyJob::clone(&ahead.step.next), event(step.hash))?;
+            accepted = job.accept(&ahead.step.next, &record, step.hash).await?;
+            ahead.stands_still = step.hash == ahead.step.next.state();
             ahead.model = Arc::clone(&step.state);
             let key = job.sum_space(round);
             // The sums of vectors are the party's results; those of a model live on in it.
@@ -348,6 +356,91 @@ impl AcceptedResults {
         let evaluation = advanced.and_then(|step| step.evaluation);
         ahead.events.extend(evaluation.map(PartyEvent::Evaluated));
         Ok(ahead)
+    }
+
+    /// Begins the check of a result against its tag. Returns `None` if it has no tag and needs none.
+    async fn begin_check(
+        &self,
+        job: &JoinedJob<'_>,
+        machine: &PartyJob,
+        record: &ResultRecord,
+    ) -> Result<Option<SumCheck>, PartyError> {
+        if let Some(key) = &job.tag_key {
+            if let Some(tag) = self.tags.get(&record.round) {
+                return Ok(Some(SumCheck::new(&job.manifest, key, record, *tag)));
+            }
+            machine.check_untagged(record)?;
+        }
+        job.check_may_lack_tags(record.round).await?;
+        Ok(None)
+    }
+
+    /// Rejects the claim that the job is done, unless all rounds have results or the model has come back (P18).
+    pub(super) async fn check_done(&mut self, job: &mut JoinedJob<'_>) -> Result<(), PartyError> {
+        if self.model.hash() != job.machine.state() {
+            let why = "this party's model is not the one that follows from its results; do not use it, and create the job again";
+            return Err(Rejection::new(Code::ModelMismatch, why).into());
+        }
+        let (next, rounds) = (job.machine.next_round(), job.manifest.workload.rounds());
+        if next >= rounds || job.party.store.get_record(CONVERGED, &job.id).await?.is_some() {
+            return Ok(());
+        }
+        if !self.has_converged(job).await? {
+            let why = format!(
+                "the aggregator calls the job done after {next} of {rounds} rounds, although it has not converged; report this to \
+                 its operator"
+            );
+            return Err(Rejection::new(Code::OutOfOrder, why).into());
+        }
+        let batch = Batch::new().put_record(CONVERGED, &job.id, Vec::new());
+        job.machine.flush(job.party.recorder(&job.id), batch).await?;
+        Ok(())
+    }
+
+    /// Returns whether an earlier round with the next round's purpose began with the same model, so that authorities would
+    /// release no further key (A10).
+    async fn has_converged(&mut self, job: &mut JoinedJob<'_>) -> Result<bool, PartyError> {
+        let (manifest, next) = (Arc::clone(&job.manifest), job.machine.next_round());
+        let purpose = |round| manifest.workload.purpose(round).map(Purpose::opens_as);
+        if next == 0 || purpose(next) == Some(Purpose::Sum) {
+            return Ok(false);
+        }
+        if self.stands_still && purpose(next - 1) == purpose(next) {
+            return Ok(true);
+        }
+        // Boosted trees count the rounds that changed them, and their sums may be erased.
+        if let Some(boost) = self.model.boost() {
+            return Ok(boost.round < manifest.workload.whole_round(next));
+        }
+        // After a restart, skipped sums or a longer cycle, the party computes the earlier models again.
+        job.machine.flush(job.party.recorder(&job.id), Batch::new()).await?;
+        let (mut model, mut round) = (Arc::new(ModelState::of_job(&manifest)), 0);
+        while purpose(round) != purpose(next) || model.hash() != job.machine.state() {
+            if round + 1 == next {
+                return Ok(false);
+            }
+            if (round as usize).is_multiple_of(MAX_VIEW_RESULTS) {
+                // The view brings the tags.
+                self.view(job, round, None, 0).await?;
+            }
+            let record = job.party.store.require_record(RESULT, &job.result_key(round)).await?;
+            let fields = decode::<Signed<ResultRecord>>(&record)?.peek()?;
+            let tag = self.begin_check(job, &job.machine, &fields).await?;
+            if tag.is_none() && manifest.allows_tags() && !self.has_warned {
+                let unverified = job.log_unverified(round, UNTAGGED);
+                job.machine.flush(job.party.recorder(&job.id), unverified).await?;
+                job.check_stored_totals().await?;
+                self.has_warned = true;
+            }
+            let (sum, members) =
+                (self.fetch_sum(job, round, &fields.sum).await?, fields.members.len());
+            model = vectors::verify_and_advance(&manifest, &model, round, members, (&sum, tag))
+                .await?
+                .state;
+            job.party.store.blobs().delete_namespace(&job.sum_space(round)).await?;
+            round += 1;
+        }
+        Ok(true)
     }
 
     /// Returns a round's sum. An interrupted or damaged download resumes.
@@ -462,7 +555,7 @@ impl AcceptedResults {
                 verified => break verified?,
             }
         };
-        let (step, head) = self.link_remaining(job, signed.result, model.hash()).await?;
+        let (step, head, is_member) = self.link_remaining(job, signed.result, model.hash()).await?;
         // A party that has all results has computed the hash of this model itself.
         if head != signed.result
             || step.next.state() != model.hash()
@@ -470,6 +563,16 @@ impl AcceptedResults {
         {
             let why = "the signed model does not continue the results that this party has checked";
             return Err(Rejection::new(Code::OutOfOrder, why).into());
+        }
+        if !is_member && job.tag_key.is_some() {
+            return Err(error);
+        }
+        let is_on_time =
+            self.running_ms.is_some_and(|seen| now_ms().saturating_sub(seen) < KEPT_MS);
+        if is_on_time && job.tag_key.is_some() {
+            let why = "the aggregator withholds a sum that it must still have, so its signed model may be false; report this to \
+                       its operator";
+            return Err(Rejection::new(Code::CheckSlot, why).into());
         }
         let erased = "the aggregator has erased the sums of this job";
         job.party.tag_keys.check_optional(erased)?;
@@ -493,15 +596,15 @@ impl AcceptedResults {
     }
 
     /// Checks all result records that this party lacks, without their sums. `state` is the hash of the model after the record
-    /// `last`. Returns the step and the hash of the newest record.
+    /// `last`. Returns the step, the hash of the newest record, and whether this party is a member of a new record.
     async fn link_remaining(
         &mut self,
         job: &mut JoinedJob<'_>,
         last: Hash,
         state: Hash,
-    ) -> Result<(RoleStep<PartyJob>, Hash), PartyError> {
+    ) -> Result<(RoleStep<PartyJob>, Hash, bool), PartyError> {
         let mut step = RoleStep::empty(PartyJob::clone(&job.machine));
-        let mut head = Hash([0; 32]);
+        let (mut head, mut is_member) = (Hash([0; 32]), false);
         // A record that is not written yet is not the last one, because the sum of a later round was missed.
         if let Some(round) = job.machine.next_round().checked_sub(1)
             && let Some(record) = job.party.store.get_record(RESULT, &job.result_key(round)).await?
@@ -515,22 +618,28 @@ impl AcceptedResults {
             for record in view.results {
                 let fields = record.verify(&job.manifest.aggregator)?;
                 head = fields.hash();
+                let is_listed = fields.members.contains(&job.party.name);
+                if is_listed && step.next.entered() != Some(fields.label) {
+                    let why = format!(
+                        "the aggregator lists this party in round {}, of which its store knows nothing, so the signed model may \
+                         be false; get the model from another party",
+                        fields.round
+                    );
+                    return Err(Rejection::new(Code::CheckSlot, why).into());
+                }
+                // All sums of trees have the same members, whatever the aggregator lists later.
+                is_member |= is_listed || job.machine.has_opened_sum();
                 let row = encode(&record);
                 let row = Batch::new().put_record(RESULT, &job.result_key(fields.round), row);
                 let state = if head == last { state } else { Hash([0; 32]) };
-                let event = RoundPartyEvent::Result { record, state };
-                let linked = job.ahead(PartyJob::clone(&step.next), event)?;
-                if let Some(rejection) = rejected(&linked.outputs) {
-                    job.party.recorder(&job.id).log(&linked.outputs).await?;
-                    return Err(rejection.clone().into());
-                }
+                let linked = job.accept(&step.next, &record, state).await?;
                 step = step.then(linked.with_rows(row));
             }
             if step.next.next_round() == round {
                 break;
             }
         }
-        Ok((step, head))
+        Ok((step, head, is_member))
     }
 }
 
@@ -549,6 +658,27 @@ async fn receive_sum(
 }
 
 impl JoinedJob<'_> {
+    /// Returns the step in which `machine` takes its next result, after which the model has the hash `state`.
+    async fn accept(
+        &self,
+        machine: &PartyJob,
+        record: &Signed<ResultRecord>,
+        state: Hash,
+    ) -> Result<RoleStep<PartyJob>, PartyError> {
+        let event = RoundPartyEvent::Result { record: record.clone(), state };
+        let mut step = self.ahead(machine.clone(), event)?;
+        // The machine ignores a repeated result, but its sum would change the model again.
+        if step.next.next_round() == machine.next_round() && rejected(&step.outputs).is_none() {
+            let why = "the aggregator has sent a result twice; report this to its operator";
+            step.outputs.push(Output::Reject(Rejection::new(Code::OutOfOrder, why)));
+        }
+        if let Some(rejection) = rejected(&step.outputs) {
+            self.party.recorder(&self.id).log(&step.outputs).await?;
+            return Err(rejection.clone().into());
+        }
+        Ok(step)
+    }
+
     /// All sums of a job of plain vectors.
     pub(super) async fn sums(&self) -> Result<Vec<SumResult>, PartyError> {
         let mut sums = Vec::new();

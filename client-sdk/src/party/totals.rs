@@ -1,13 +1,14 @@
 //! Fetches the keys with which a party [verifies totals](quorate_protocols::round::totals), and decides what happens without a tag.
 //!
 //! # Security
-//! The aggregator can claim that a party or service is too old for tags. So a party never uses an unverified total in silence: it
-//! warns and logs, or leaves if its owner requires verification.
+//! The aggregator can claim that a party or service is too old for tags. So a party asks the authorities, and leaves if they all
+//! deny it or its owner requires verification. Otherwise it warns and logs.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use quorate_crypto::keys::SharedKey;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce};
 use quorate_crypto::tag::{Polynomial, Tag, TagKey};
@@ -18,7 +19,7 @@ use quorate_protocols::round::totals::{TagKeyShare, TaggedSum, announce_key, vou
 use quorate_protocols::wire::{Signed, decode};
 
 use super::job::JoinedJob;
-use super::{Party, PartyCore, PartyError};
+use super::{Party, PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::keys::MAX_CERTIFICATE_BYTES;
 use crate::machine::log_line;
@@ -29,11 +30,14 @@ use crate::transport::{Ask, CallError};
 pub(super) const UNTAGGED: &str =
     "a party or service runs a version before 0.5.0, or the aggregator claims so";
 
+/// Kind of the empty records of the jobs in which this party has verified every total that it used, by job.
+pub(super) const VERIFIED: &str = "totals-verified";
+
 /// A party's keys for tags. They live in memory, because the authorities give the same shares again.
 #[derive(Default)]
 pub(super) struct TagKeys {
     is_required: AtomicBool,
-    /// By job; `None` if an authority has refused its share.
+    /// By job; `None` if an authority has no share.
     known: Mutex<HashMap<Hash, Option<Arc<TagKey>>>>,
 }
 
@@ -67,14 +71,15 @@ impl TagKeys {
 impl Party {
     /// Sets whether this party leaves a job with [`Code::BelowMinima`] instead of using a total that it cannot verify.
     ///
-    /// By default the party warns if a total of `pad`, `rlwe` or `ddh-mcfe` has no tag. It always rejects a total with a wrong tag.
+    /// By default the party accepts a total of `pad`, `rlwe` or `ddh-mcfe` without a tag, with a warning, while an authority says
+    /// that some role may be too old for tags. It always rejects a total with a wrong tag.
     pub fn require_verified(&self, is_required: bool) {
         self.inner.tag_keys.is_required.store(is_required, Ordering::Relaxed);
     }
 }
 
 impl PartyCore {
-    /// Returns a job's key, or `None` if the job can have no tags or an authority refuses its share.
+    /// Returns a job's key, or `None` if the job can have no tags or an authority has no share.
     pub(super) async fn find_tag_key(
         &self,
         job: &Hex32,
@@ -88,41 +93,54 @@ impl PartyCore {
         if let Some(known) = known {
             return Ok(known);
         }
-        let key = Box::pin(self.fetch_tag_key(job, manifest)).await?.map(Arc::new);
+        let shares = Box::pin(self.fetch_shares(job, manifest)).await?;
+        let own = (&*self.keys.identity, &self.entry);
+        let key = shares
+            .map(|shares| TagKeyShare::combine(manifest, own, &shares))
+            .transpose()?
+            .map(Arc::new);
         self.tag_keys.lock().insert(Hash::from(*job), key.clone());
         Ok(key)
     }
 
-    async fn fetch_tag_key(
+    /// Returns all shares, or `None` if an authority is too old for them or no longer has the job's keys.
+    async fn fetch_shares(
         &self,
         job: &Hex32,
         manifest: &Manifest,
-    ) -> Result<Option<TagKey>, PartyError> {
+    ) -> Result<Option<Vec<Signed<TagKeyShare>>>, PartyError> {
         let (trusted, mut shares) = (self.trusted(), Vec::new());
         for authority in &manifest.authorities {
             let known = trusted.authorities.iter().find(|known| known.key.name == authority.name);
             let Some(known) = known else { return Ok(None) };
             let peer = format!("authority {}", authority.name);
             let ask = Ask::get(format!("{}/v1/jobs/{job}/tag-keys/{}", known.url, self.name));
-            match self.http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
-                // An earlier version has no such route. With any other reason, the job's rounds report it too.
-                Err(error @ CallError::Refused { .. }) => {
+            let is_old = |error: &CallError| {
+                matches!(error, CallError::Refused { status: 404, .. })
+                    && !self.keys.identity.is_hybrid_with(&known.key.exchange)
+            };
+            // A restored authority has forgotten its earlier jobs.
+            let is_retired = |error: &CallError| {
+                error.is(Code::KeysRetired)
+                    || error.is(Code::UnknownJob) && authority.epoch < known.key.epoch
+            };
+            let answer = match self.http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
+                Err(error) if is_old(&error) || is_retired(&error) => {
                     self.tag_keys.check_optional(&error.to_string())?;
                     return Ok(None);
                 }
-                answer => {
-                    shares.push(decode(&answer?).map_err(|e| CallError::bad_answer(&peer, &e))?);
-                }
+                answer => answer?,
+            };
+            let share: Signed<TagKeyShare> =
+                decode(&answer).map_err(|e| CallError::bad_answer(&peer, &e))?;
+            // A copy of this store has replaced the keys. A join without the job's key would take the tags from all parties.
+            if share.peek().is_ok_and(|own| own.entry.epoch > self.entry.epoch) {
+                let (name, authority) = (self.name.clone(), authority.name.clone());
+                return Err(PartyError::NameTaken { name, authority });
             }
+            shares.push(share);
         }
-        // Keys that a copy of this store has replaced get the aggregator's rejection, which names the remedy.
-        let is_replaced = |share: &Signed<TagKeyShare>| {
-            share.peek().is_ok_and(|own| own.entry.epoch > self.entry.epoch)
-        };
-        if shares.iter().any(is_replaced) {
-            return Ok(None);
-        }
-        Ok(Some(TagKeyShare::combine(manifest, (&self.keys.identity, &self.entry), &shares)?))
+        Ok(Some(shares))
     }
 }
 
@@ -136,34 +154,73 @@ impl JoinedJob<'_> {
         Ok(())
     }
 
+    /// Warns if the stored results rest on an unverified total, or rejects them if the owner requires verification.
+    pub(super) async fn check_stored_totals(&self) -> Result<(), PartyError> {
+        if self.manifest.allows_tags()
+            && self.machine.next_round() > 0
+            && self.party.store.get_record(VERIFIED, &self.id).await?.is_none()
+        {
+            let why = "this job's results rest on a total that the party took without verifying it";
+            self.party.tag_keys.check_optional(why)?;
+            let detail = format!("{why}; compare the result's hash with another party's");
+            self.party.report(&PartyEvent::DataNote { detail });
+        }
+        Ok(())
+    }
+
+    /// Rejects an attempt or a total without a tag, unless some role may be too old for tags (P17).
+    pub(super) async fn check_may_lack_tags(&self, round: u32) -> Result<(), PartyError> {
+        let Self { party, manifest, .. } = self;
+        party.tag_keys.check_optional(UNTAGGED)?;
+        if self.tag_key.is_none() || self.may_lack_tags.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        // An old party may have enrolled since this party fetched its key.
+        if let Some(shares) = Box::pin(party.fetch_shares(&self.hash, manifest)).await? {
+            TagKeyShare::combine(manifest, (&party.keys.identity, &party.entry), &shares)?;
+            if shares.iter().all(|share| share.peek().is_ok_and(|own| own.requires_tags)) {
+                let why = format!(
+                    "round {round} has no tag, although the authorities know that all roles can tag, so its total may be false; \
+                     report this to the aggregator's operator"
+                );
+                return Err(Rejection::new(Code::CheckSlot, why).into());
+            }
+        }
+        self.may_lack_tags.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
     /// Returns the polynomial for the tag of a plaintext of `len` bytes, if its attempt is tagged.
     pub(super) fn begin_tag(
         &self,
-        round: u32,
         (label, nonce): (Label, Nonce),
         len: u64,
+        shared: &[SharedKey],
     ) -> Result<Option<Polynomial>, Rejection> {
-        if self.machine.tagged_label() != Some(label) {
+        let Some((previous, _)) = self.machine.tagged_attempt().filter(|own| own.1 == label) else {
             return Ok(None);
-        }
+        };
         let key = self.tag_key.as_ref().ok_or_else(|| {
             let why = "an authority no longer gives this party the job's key; create the job again";
             Rejection::new(Code::BadKey, why)
         })?;
-        let (terms, shared) = (TaggedSum { round, label, len }, self.shared_keys()?);
-        Ok(Some(terms.begin_tag(&self.manifest, (key, self.machine.name()), (&shared, nonce))))
+        let terms = TaggedSum { previous, label, len };
+        Ok(Some(terms.begin_tag(&self.manifest, (key, self.machine.name()), (shared, nonce))))
     }
 
     /// Returns this party's tag for the earlier sum that it names in a tagged attempt.
     pub(super) fn vouch(&self) -> Option<Tag> {
-        let (key, label) = (self.tag_key.as_ref()?, self.machine.tagged_label()?);
-        let attempt = (self.machine.next_round(), &label);
-        Some(vouch(key, attempt, self.machine.earlier()?, self.machine.name()))
+        let (key, (previous, label)) = (self.tag_key.as_ref()?, self.machine.tagged_attempt()?);
+        Some(vouch(key, (previous, &label), self.machine.earlier()?, self.machine.name()))
     }
 
-    /// Returns the audit event that says that the totals from `round` on are not verified.
+    /// Returns the writes that say that the totals from `round` on are not verified.
     pub(super) fn log_unverified(&self, round: u32, why: &str) -> Batch {
         let event = AuditEvent { round: Some(round), ..AuditEvent::job("result.unverified", why) };
-        Batch::new().fact(log_line(&self.id, self.party.name.as_str(), &event))
+        Batch::new().del_record(VERIFIED, &self.id).fact(log_line(
+            &self.id,
+            self.party.name.as_str(),
+            &event,
+        ))
     }
 }

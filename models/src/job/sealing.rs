@@ -23,9 +23,6 @@ const NO_EDITION: u8 = 1;
 /// The ratio of weights beyond which `l2` and `gamma` grow no further, because small tables would get no splits.
 const MOST_SAMPLING: f64 = 20.0;
 
-/// The rows of all parties that exact trees count by default, times their weights.
-const ALL_ROWS: u64 = 1 << 32;
-
 /// The keys of `[boost]` whose default depends on the format and the kind of trees.
 const SEALED_KEYS: [&str; 10] = [
     "trees",
@@ -251,8 +248,9 @@ impl SealingWish {
                 });
             }
         }
+        let has_no_limit = self.omitted.within(&trees).contains("max_rows");
         if steps.is_empty() {
-            job.boost = Some(sealed);
+            job.boost = count_all_rows(job, &sealed).filter(|_| has_no_limit).or(Some(sealed));
             return Ok(None);
         }
         if self.is_current {
@@ -264,7 +262,7 @@ impl SealingWish {
             trees.edition =
                 JobFile::choose_edition(Some(&job.scheme), &trees).unwrap_or(NO_EDITION);
         }
-        if self.is_current && self.omitted.within(&trees).contains("max_rows") {
+        if self.is_current && has_no_limit {
             trees = count_all_rows(job, &trees).unwrap_or(trees);
         }
         job.boost = Some(trees);
@@ -286,6 +284,7 @@ impl SealingWish {
         if !trees.is_sealed() {
             return Ok(Some("train a new model".to_owned()));
         }
+        let trees = &trees.clone().share_rows(job.max_parties);
         require_none(&self.list_obstacles(job, trees), "train a new model with exact trees")?;
         Ok(None)
     }
@@ -326,11 +325,9 @@ impl SealingWish {
     }
 }
 
-/// Returns exact trees with a `max_rows` that no real table reaches, unless the job has no room for their sums of two words.
-///
-/// Sealed trees keep their default, because the precision of their sums falls as `max_rows` rises.
+/// Returns trees with a `max_rows` that no real table reaches, unless the job has no room for their sums.
 fn count_all_rows(job: &JobSpec, trees: &BoostSpec) -> Option<BoostSpec> {
-    let most = ALL_ROWS / trees.schema.weigh_rows(job.max_parties.into()).max(1);
+    let most = trees.count_most_rows(job.max_parties);
     let raised = BoostSpec { max_rows: most.max(trees.max_rows), ..trees.clone() };
     let terms = JobTerms { parties: job.max_parties, ..JobTerms::default() };
     let [before, after] = [trees, &raised].map(|own| Workload::Boost(own.clone()).settled(&terms));
@@ -407,6 +404,7 @@ impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeyRecorder<'_, K> {
 mod tests {
     use super::*;
 
+    const ALL_ROWS: u64 = 1 << 32;
     const SERVICES_REMEDY: &str =
         "use an aggregator with at least two authorities, and upgrade all these services";
 
@@ -430,13 +428,14 @@ mod tests {
 
     #[test]
     fn sealed_trees_take_their_defaults_only_for_omitted_keys() {
-        let sealed = exact().with_sealed_defaults();
+        let unlimited = BoostSpec { max_rows: ALL_ROWS / 3, ..exact() };
+        let sealed = unlimited.clone().with_sealed_defaults();
         for (general, boost) in [("format = 2", ""), ("sealed = true", ""), ("", "edition = 5")] {
             assert_eq!(settle(read(general, boost), true), (sealed.clone(), None));
         }
         // These are the defaults of exact trees.
         let keys = "trees = 100\ndepth = 6\nlearning_rate = 0.1\nl2 = 5.0\ngamma = 0.0\nmin_rows = 20\ncolsample = 1.0\nbins = 64";
-        assert_eq!(settle(read("format = 2", keys), true), (exact().into_sealed(), None));
+        assert_eq!(settle(read("format = 2", keys), true), (unlimited.into_sealed(), None));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use quorate_protocols::model::ModelState;
 
 use super::LearnError;
+use super::compare::MOST_SCORED;
 use super::data::Dataset;
 use super::shards::{RowTask, ShardedRows};
 use crate::cores::{on_all_cores, sum_on_cores};
@@ -38,7 +39,7 @@ pub struct RowBlocks {
     pub(super) sample: OnceLock<Dataset>,
     /// All rows, if the blocks hold only a sample of them.
     pub(super) sharded: Option<ShardedRows>,
-    /// The first date of the validation rows, if the blocks are a shard, whose own dates must not decide.
+    /// The first date of the validation rows. That of a shard follows from the whole table.
     pub(super) newest: Option<f64>,
 }
 
@@ -85,10 +86,7 @@ impl RowBlocks {
         (first, step): (usize, usize),
         decode: impl Fn([u8; N]) -> T,
     ) -> Result<Vec<T>, LearnError> {
-        let bytes = self.scratch.load(&column[block]).map_err(|source| {
-            let path = format!("the table's scratch file in {}", std::env::temp_dir().display());
-            LearnError::Io { path, source }
-        })?;
+        let bytes = self.scratch.load(&column[block])?;
         let values: &[[u8; N]] = bytes.as_chunks().0;
         Ok(match (&self.kept, step) {
             (None, 1) => values.iter().copied().map(decode).collect(),
@@ -146,6 +144,16 @@ impl RowBlocks {
         }
     }
 
+    /// As [`RowBlocks::sample`], but reads only the rows that a check of labels needs.
+    #[doc(hidden)]
+    pub fn thin_out(&self) -> Result<Cow<'_, Dataset>, LearnError> {
+        if let Some(rows) = self.joined.get().or(self.sample.get()) {
+            return Ok(Cow::Borrowed(rows));
+        }
+        let wanted = (MOST_SCORED * self.rows() / self.counted.max(1)).clamp(1, SAMPLE_ROWS);
+        self.gather(self.count_held().div_ceil(wanted).max(1)).map(Cow::Owned)
+    }
+
     fn remember<'a>(
         &self,
         known: &'a OnceLock<Dataset>,
@@ -177,7 +185,11 @@ impl<'a> BlockSource<'a> {
         }
     }
 
-    /// Returns the first date of the validation rows, if other rows than these have decided it.
+    pub(super) const fn is_on_disk(self) -> bool {
+        matches!(self, Self::Stored(rows) if rows.scratch.has_file())
+    }
+
+    /// Returns the first date of the validation rows, if it is known.
     pub(super) const fn find_newest(self) -> Option<f64> {
         match self {
             Self::Whole(_) => None,

@@ -19,7 +19,7 @@ use super::words::figure;
 const LEAST_ROWS: usize = 10;
 
 /// Rows that are scored to learn how many cases a joint model expects.
-const MOST_SCORED: usize = 20_000;
+pub(super) const MOST_SCORED: usize = 20_000;
 /// Times the odds of a case in a party's own rows from which the odds that the joint model expects are doubtful.
 const MOST_TIMES_OWN: f64 = 5.0;
 

@@ -196,7 +196,7 @@ fn draw_rows(
     Ok(())
 }
 
-/// Tells the shards where their validation rows begin, if dates choose them. Returns why there are none, with the remedy.
+/// Notes where the validation rows begin, if dates choose them. Returns why there are none, with the remedy.
 fn settle_dates(read: &mut TableRead, workload: &Workload) -> Result<Option<String>, LearnError> {
     let Workload::Boost(spec) = workload.whole() else { return Ok(None) };
     let Some(date) = find_date_column(&spec.schema) else { return Ok(None) };
@@ -205,6 +205,7 @@ fn settle_dates(read: &mut TableRead, workload: &Workload) -> Result<Option<Stri
         None => list_dates(&read.roles, &spec.schema),
     };
     let first = find_newest(dates, spec.held_out_permille);
+    read.rows.newest = Some(first);
     read.rows.sharded.iter_mut().for_each(|sharded| sharded.choice.newest = Some(first));
     Ok(first.is_infinite().then(|| {
         format!(

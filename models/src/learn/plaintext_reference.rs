@@ -72,12 +72,15 @@ pub fn replay_sealed(
     for round in first..workload.rounds() {
         let set = FrozenSet { round, attempt: 0, members: datasets.keys().cloned().collect() };
         let mut sum = summed(workload, code, &state, &set, datasets, &mut kept)?;
+        // Only the first round opens the rows.
+        sum.rows *= u64::from(round == 0);
         if let (Workload::Boost(spec), Some(boost), Some(change)) =
             (workload.whole(), state.boost(), sum.body.first_mut())
             && spec.compares_loss_in(boost.round)
         {
             let best = model.boost().map_or(0, |model| model.chosen(spec).len());
-            *change = -spec.split_rule().l2 * i64::from(boost.grown(spec).0.len() <= best);
+            let l2 = spec.split_rule(boost.count_dropped_bits(spec)).l2;
+            *change = -l2.max(2) * i64::from(boost.grown(spec).0.len() <= best);
         }
         let next = state.advance(workload, round, &sum)?;
         if core::mem::replace(&mut state, next) == state {

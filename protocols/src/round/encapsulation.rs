@@ -36,6 +36,21 @@ impl EncapsulationKey {
             Rejection::new(Code::BadKey, "an authority has signed an invalid encapsulation key")
         })
     }
+
+    /// Returns a party's secret for the authority with this key, and its ciphertext. The same keys give the same bytes, so the
+    /// party stores no further secret.
+    ///
+    /// # Errors
+    /// [`Code::BadKey`] if this key is invalid.
+    pub fn derive_secret(
+        &self,
+        party: &Identity,
+        authority: &ExchangeKey,
+    ) -> Result<(KemSecret, Vec<u8>), Rejection> {
+        let seed = party
+            .derive_seed("quorate/encapsulation-seed/1", &[&authority.0[..], &self.0].concat());
+        self.encapsulate(&mut ChaCha20Rng::from_seed(*seed.expose()))
+    }
 }
 
 /// A party's secret for an authority.
@@ -51,8 +66,7 @@ pub struct Encapsulation {
 postcard_body!(Encapsulation, "quorate/encapsulation/1");
 
 impl Encapsulation {
-    /// Moves a party's `identity` to suite 2 with an authority, and returns the message for that authority. The same keys give
-    /// the same bytes, so the party stores no further secret.
+    /// Moves a party's `identity` to suite 2 with an authority, and returns the message for that authority.
     ///
     /// # Errors
     /// [`Code::BadKey`] if a key of the authority is invalid.
@@ -61,8 +75,7 @@ impl Encapsulation {
         authority: ExchangeKey,
         key: &EncapsulationKey,
     ) -> Result<Signed<Self>, Rejection> {
-        let seed = identity.derive_seed("quorate/encapsulation-seed/1", &key.0);
-        let (secret, ciphertext) = key.encapsulate(&mut ChaCha20Rng::from_seed(*seed.expose()))?;
+        let (secret, ciphertext) = key.derive_secret(identity, &authority)?;
         let proof = identity.confirm_hybrid(&authority, &secret);
         let proof = proof.map_err(|error| Rejection::new(Code::BadKey, error.to_string()))?;
         identity.add_hybrid(&authority, secret);

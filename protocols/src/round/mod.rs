@@ -29,7 +29,7 @@
 //! P8 one plaintext and nonce per label, one plaintext per round, no vector of a plain sum twice in a job; P12 one group
 //! of a job; P13 the keys for masks are those of the invited, and serve one label;
 //! P14 a retry sends the round's values as they were, noise included; P15 the authorities signed the key for tags; P16 a sum
-//! matches its tag.
+//! matches its tag; P17 it has one if all authorities require it; P18 a job is done only at its end.
 //! Aggregator: G1 header signature, roster, label, length; G2 not after the freeze; G3 one
 //! submission per party; G4 promises and keys are of this attempt and signed; G5 check slots zero.
 
@@ -40,6 +40,7 @@ pub mod bound;
 pub mod encapsulation;
 pub mod keying;
 pub mod messages;
+mod offers;
 pub mod party;
 mod salt;
 #[doc(hidden)]

@@ -36,6 +36,9 @@ pub(super) const TAG_KEY_ID: &str = "tag-key-id";
 /// The first byte of a response that has the tags of its results before the view. No view begins with it.
 pub const TAGS_FIRST: u8 = 0;
 
+/// The query with which an aggregator that can tag asks for a job's approval. Earlier authorities ignore it.
+pub const CAN_TAG: &str = "tags=true";
+
 #[doc(hidden)]
 impl Manifest {
     /// Returns whether the parties can verify this job's sums. Sealed trees open no sum, and other protocols have no pads of
@@ -86,6 +89,8 @@ pub struct TagKeyShare {
     /// The share's hash, which shows the party that it has decrypted with the right key.
     pub commitment: Hash,
     pub covered: [u8; 32],
+    /// Whether this authority knows that the aggregator and every possible party of the job can tag.
+    pub requires_tags: bool,
 }
 postcard_body!(TagKeyShare, "quorate/tag-key-share/1");
 
@@ -103,6 +108,7 @@ impl TagKeyShare {
         (me, identity): (&Name, &Identity),
         directory: &dyn Directory,
         party: &Name,
+        requires_tags: bool,
     ) -> Result<Signed<Self>, Rejection> {
         let own = manifest.authority(me).filter(|own| own.exchange == identity.exchange_key());
         let own = own.ok_or_else(|| {
@@ -116,7 +122,7 @@ impl TagKeyShare {
         let (job, key) = (manifest.hash(), derive_shared_key(manifest, identity, own, &entry)?);
         let share = identity.derive_seed("quorate/tag-share/1", &job.0);
         let covered = *cover_share(&key, &job, share.expose()).expose();
-        let body = Self { job, entry, commitment: commit(&share), covered };
+        let body = Self { job, entry, commitment: commit(&share), covered, requires_tags };
         Ok(Signed::sign(body, identity).signed().clone())
     }
 
@@ -155,8 +161,9 @@ impl TagKeyShare {
 /// The terms of one sum that its tags depend on.
 #[derive(Clone, Copy, Debug)]
 pub struct TaggedSum {
-    /// A party that has missed the round cannot check the label, so the round counts by itself.
-    pub round: u32,
+    /// The hash of the result before. A party that has missed the round cannot check the label, so this fixes the round, and
+    /// the members of all results whose sums it skips.
+    pub previous: Hash,
     pub label: Label,
     /// Bytes of each plaintext and of the sum.
     pub len: u64,
@@ -164,8 +171,8 @@ pub struct TaggedSum {
 
 impl TaggedSum {
     fn derive(&self, key: &TagKey, domain: &str, party: &str) -> Tag {
-        let (round, len) = (self.round.to_le_bytes(), self.len.to_le_bytes());
-        key.derive(&hash_parts(domain, &[&round, &self.label.0, &len, party.as_bytes()]))
+        let len = self.len.to_le_bytes();
+        key.derive(&hash_parts(domain, &[&self.previous.0, &self.label.0, &len, party.as_bytes()]))
     }
 
     fn mask(&self, key: &TagKey, party: &Name) -> Tag {
@@ -205,12 +212,12 @@ pub fn add_pads(label: &Label, members: &[(SharedKey, Nonce)]) -> Tag {
 #[must_use]
 pub fn vouch(
     key: &TagKey,
-    (round, label): (u32, &Label),
+    (previous, label): (Hash, &Label),
     earlier: &ResultRecord,
     party: &Name,
 ) -> Tag {
     let sum = hash_parts("quorate/adopted-sum/1", &[&encode(&(&earlier.members, &earlier.sum))]);
-    let parts: [&[u8]; 4] = [&round.to_le_bytes(), &label.0, &sum.0, party.as_str().as_bytes()];
+    let parts: [&[u8]; 4] = [&previous.0, &label.0, &sum.0, party.as_str().as_bytes()];
     key.derive(&hash_parts("quorate/tag-adoption/1", &parts))
 }
 
@@ -226,11 +233,11 @@ impl SumCheck {
     /// Begins the check of a record that the party's machine accepts, and that therefore has members.
     #[must_use]
     pub fn new(manifest: &Manifest, key: &TagKey, record: &ResultRecord, tag: Tag) -> Self {
-        let ResultRecord { round, label, members, .. } = record;
-        let terms = TaggedSum { round: *round, label: *label, len: record.sum.len };
+        let ResultRecord { round, previous, label, members, .. } = record;
+        let terms = TaggedSum { previous: *previous, label: *label, len: record.sum.len };
         let masks = members.iter().map(|party| terms.mask(key, party)).sum();
         let vouched: Tag =
-            members.iter().map(|party| vouch(key, (*round, label), record, party)).sum();
+            members.iter().map(|party| vouch(key, (*previous, label), record, party)).sum();
         let is_adopted = vouched.ct_eq(tag);
         Self { polynomial: terms.begin(manifest, key, masks), tag, is_adopted, round: *round }
     }

@@ -27,6 +27,7 @@ pub struct MaskedSum {
     round: SealedRound,
     words: Zeroizing<Vec<u64>>,
     hints: Vec<NodeHints>,
+    dropped_bits: u8,
     /// Whether the parties have filled the open words.
     has_counts: bool,
     /// The exchange keys of the searcher and the dealer.
@@ -43,14 +44,15 @@ impl MaskedSum {
         (round, submitted): (u32, u64),
         state: &ModelState,
     ) -> Result<Self, Rejection> {
-        let layout = SealedRound::of(manifest, round, submitted)?;
+        let mut layout = SealedRound::of(manifest, round, submitted)?;
         let parts = manifest
             .workload
             .find_sealed(round)
             .zip(state.boost())
             .zip(manifest.search_authorities());
         let (((spec, whole), boost), peers) = parts.ok_or_else(|| malformed("the model"))?;
-        let hints = boost.list_hints(spec);
+        let (hints, dropped_bits) = (boost.list_hints(spec), boost.count_dropped_bits(spec));
+        layout.shape.rule = spec.split_rule(dropped_bits);
         if hints.len() > layout.shape.nodes {
             return Err(Rejection::new(
                 Code::CheckSlot,
@@ -61,6 +63,7 @@ impl MaskedSum {
             words: Zeroizing::new(vec![0; layout.sealed.end + layout.open]),
             round: layout,
             hints,
+            dropped_bits,
             has_counts: matches!(spec.step(whole).0, BoostStep::Sketch | BoostStep::Cells)
                 || boost.counts_table(spec),
             peers: peers.each_ref().map(|peer| peer.exchange),
@@ -150,7 +153,8 @@ impl AggregatorStart {
         let (first, second) = (searcher.encapsulate(rng)?, dealer.encapsulate(rng)?);
         let (secrets, ciphertexts) = ([first.0, second.0], [first.1, second.1]);
         let (exchange, dealer) = (keys.exchange_key(), dealer.signed().clone());
-        let begin = Begin { label, nodes, candidates, exchange, ciphertexts, dealer };
+        let dropped_bits = sum.dropped_bits;
+        let begin = Begin { label, nodes, candidates, dropped_bits, exchange, ciphertexts, dealer };
         let begin = Signed::sign(begin, identity).signed().clone();
         Ok((Self { sum, keys, secrets, begin: begin.clone() }, SearchRequest::Begin(begin)))
     }

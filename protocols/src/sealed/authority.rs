@@ -129,7 +129,10 @@ fn admit(
         let why = format!("the round has {} nodes of {} candidates", shape.nodes, shape.candidates);
         return Err(Rejection::new(Code::WrongLength, why).blaming(Culprit::Aggregator));
     }
-    Ok((begin, set, claimed))
+    let trees = manifest.workload.find_sealed(set.round).map(|(trees, _)| trees);
+    let trees = trees.filter(|trees| trees.allow_dropped_bits().contains(&begin.dropped_bits));
+    let rule = trees.ok_or_else(|| malformed("the unit"))?.split_rule(begin.dropped_bits);
+    Ok((begin, set, SearchShape { rule, ..claimed }))
 }
 
 fn decapsulate(identity: &Identity, ciphertext: &[u8]) -> Result<KemSecret, Rejection> {

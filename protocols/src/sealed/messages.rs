@@ -19,6 +19,8 @@ pub struct Begin {
     pub label: Label,
     pub nodes: usize,
     pub candidates: usize,
+    /// The low bits that the parties have dropped from their sums.
+    pub dropped_bits: u8,
     /// A key that the aggregator uses for this run only.
     pub exchange: ExchangeKey,
     /// The aggregator's fresh X-Wing ciphertexts for the searcher and the dealer.
@@ -26,7 +28,7 @@ pub struct Begin {
     /// The key to which the searcher encapsulates.
     pub dealer: Signed<EncapsulationKey>,
 }
-postcard_body!(Begin, "quorate/search-begin/2");
+postcard_body!(Begin, "quorate/search-begin/3");
 
 impl Begin {
     /// Returns the name of the run, given the searcher's nonce (R4).

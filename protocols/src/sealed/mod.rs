@@ -18,6 +18,7 @@ pub use round::{SealedRound, read_result};
 
 pub use crate::workload::boost::candidates::{Candidate, draw_candidates};
 pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
+pub use crate::workload::boost::precision::shorten;
 pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, holds};

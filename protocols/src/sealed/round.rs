@@ -26,7 +26,7 @@ pub(super) const HEAD: usize = CHECK_SLOTS as usize + 1;
 /// The layout of one round of sealed trees.
 #[derive(Clone, Debug)]
 pub struct SealedRound {
-    /// The search. It has no nodes if the round opens only counts.
+    /// The search, in the coarsest unit that the job allows. It has no nodes if the round opens only counts.
     pub shape: SearchShape,
     /// The words of an upload whose pads the searcher keeps.
     pub(super) sealed: Range<usize>,
@@ -65,7 +65,7 @@ impl SealedRound {
         let (sealed, candidates) = (HEAD..words - open, spec.count_candidates());
         Ok(Self {
             shape: SearchShape {
-                rule: spec.split_rule(),
+                rule: spec.split_rule(spec.pair_bits),
                 nodes: sealed.len() / count_node_words(candidates),
                 candidates,
             },

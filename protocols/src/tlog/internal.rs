@@ -9,7 +9,7 @@ pub use super::verify::evidence::{LogEvidence, PlacedExport};
 pub use super::verify::report::LogAudit;
 use crate::rejection::Rejection;
 use crate::round::messages::ResultRecord;
-use crate::wire::Signed;
+use crate::wire::{Name, Signed};
 
 /// Returns a cosignature that also names the job during which the party saw no other log of the checkpoint's service.
 #[must_use]
@@ -61,4 +61,18 @@ pub fn format_confirmation(
     }
     let line = confirmed.to_string();
     Ok(if is_logged { line } else { line.replacen("#job", "#sets", 1) })
+}
+
+/// Returns a policy's line for the last result that a party accepted in a job.
+///
+/// # Errors
+/// A rejection if the record cannot be decoded.
+pub fn format_totals(
+    party: &Name,
+    last: &Signed<ResultRecord>,
+    is_verified: bool,
+) -> Result<String, Rejection> {
+    let ResultRecord { manifest, round, .. } = last.peek()?;
+    let verified = if is_verified { "verified" } else { "unverified" };
+    Ok(format!("#totals {manifest} {party} {round} {} {verified}\n", last.hash()))
 }

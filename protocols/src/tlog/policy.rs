@@ -1,11 +1,12 @@
 //! Implements C2SP's [`tlog-policy`](https://c2sp.org/tlog-policy): the keys of the logs, and the cosigners that a log needs.
 //!
-//! Five kinds of lines are ours, and other programs read them as comments:
+//! Six kinds of lines are ours, and other programs read them as comments:
 //!
 //! - `#seen ORIGIN SIZE ROOT` holds a checkpoint that the policy's author cosigned.
 //! - `#job ID PARTY ROUNDS DIGEST`, optionally followed by the hash of a model, holds a [`ConfirmedJob`].
 //! - `#sets …` replaces `#job` if the aggregator kept no log. Its digest covers only what the authorities log.
 //! - `#reused ID ROUND ATTEMPT LABEL SET` adds to `#sets` a result whose set may belong to another job.
+//! - `#totals ID PARTY ROUND HASH verified`, or `unverified`, holds the hash of the last result that the party accepted.
 //! - `#during ID ORIGIN SIZE ROOT` holds the last checkpoint of a log that the author cosigned while it took part in a job.
 
 use core::cmp::Reverse;
@@ -92,6 +93,18 @@ impl fmt::Display for ConfirmedJob {
     }
 }
 
+/// The end of the chain of results that a party accepted in one job.
+#[derive(Clone, Debug)]
+pub(super) struct AcceptedTotals {
+    pub(super) job: Hash,
+    pub(super) party: Name,
+    pub(super) round: u32,
+    /// The hash of that round's signed result, which covers all sums up to it. The signature keeps them from being guessed.
+    pub(super) result: Hash,
+    /// Whether the party checked every total that it used against a tag.
+    pub(super) is_verified: bool,
+}
+
 fn parse_hex(text: &str) -> Result<Hash, Rejection> {
     text.parse::<Hex32>().map(Hash::from).map_err(|_| malformed("expected 64 hexadecimal digits"))
 }
@@ -140,6 +153,7 @@ pub struct LogPolicy {
     pub(super) sets: Vec<ConfirmedJob>,
     /// The results in those jobs whose sets may belong to other jobs, by job.
     pub(super) reused: Vec<(Hash, LoggedStep)>,
+    pub(super) totals: Vec<AcceptedTotals>,
     /// The checkpoints that the authors cosigned during each job.
     pub(super) during: BTreeMap<Hash, Vec<LogCheckpoint>>,
     /// The jobs that an author confirms without such checkpoints, as earlier versions do.
@@ -158,6 +172,7 @@ impl LogPolicy {
         self.jobs.extend(other.jobs);
         self.sets.extend(other.sets);
         self.reused.extend(other.reused);
+        self.totals.extend(other.totals);
         self.unplaced.extend(other.unplaced);
         for (job, checkpoints) in other.during {
             self.during.entry(job).or_default().extend(checkpoints);
@@ -212,6 +227,15 @@ impl LogPolicy {
                 };
                 self.reused.push((parse_hex(job)?, step));
             }
+            ["#totals", job, party, round, result, verified @ ("verified" | "unverified")] => {
+                self.totals.push(AcceptedTotals {
+                    job: parse_hex(job)?,
+                    party: Name::new(party)?,
+                    round: round.parse().map_err(|_| malformed("expected a round"))?,
+                    result: parse_hex(result)?,
+                    is_verified: verified == "verified",
+                });
+            }
             [kind @ ("#job" | "#sets"), job, party, rounds, digest, ref model @ ..]
                 if model.len() <= 1 =>
             {
@@ -226,7 +250,10 @@ impl LogPolicy {
             }
             [first, ..]
                 if first.starts_with('#')
-                    && !matches!(first, "#seen" | "#job" | "#sets" | "#reused" | "#during") => {}
+                    && !matches!(
+                        first,
+                        "#seen" | "#job" | "#sets" | "#reused" | "#totals" | "#during"
+                    ) => {}
             ["witness" | "group", name, ..] if name == NONE || self.is_defined(name) => {
                 return Err(malformed(format!("the name {name:?} is already in use")));
             }

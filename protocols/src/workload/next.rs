@@ -170,7 +170,7 @@ impl Summed for NextSpec {
     /// There may be more parties than before.
     fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let Workload::Boost(spec) = &self.workload else { return None };
-        let workload = Workload::Boost(spec.clone().with_room(terms));
+        let workload = Workload::Boost(spec.clone().share_rows(terms.parties).with_room(terms));
         Some(Workload::Next(Box::new(Self { workload, ..self.clone() })))
     }
 

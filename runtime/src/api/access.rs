@@ -181,7 +181,7 @@ pub struct NewLine {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewBackup {
-    /// Public `age` keys that can decrypt the backup. If empty, the authority uses the keys in its settings.
+    /// Public `age` keys that can decrypt the backup. If empty, the service uses the keys in its settings.
     pub recipients: Vec<String>,
 }
 

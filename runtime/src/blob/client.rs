@@ -25,7 +25,7 @@ use super::{
 use crate::connections::Requests;
 use crate::services::foreign::{FOREIGN_ANSWER, is_foreign, is_page};
 use crate::store::Blobs;
-use crate::transport::{asked_wait, is_later, is_unrouted};
+use crate::transport::{asked_wait, explain_failure, is_later, is_unrouted};
 
 /// Most bytes kept of an answer that is not a chunk or a leaf list.
 pub const MAX_ANSWER_BYTES: usize = 64 << 10;
@@ -358,7 +358,7 @@ async fn send(
                     Err(failure) => (failure, asked),
                 }
             }
-            Err(error) => (error.without_url().to_string(), Duration::ZERO),
+            Err(error) => (explain_failure(error), Duration::ZERO),
         };
         attempt += 1;
         if attempt >= how.attempts {

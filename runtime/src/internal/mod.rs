@@ -8,6 +8,8 @@ use chrono::{DateTime, Utc};
 pub use throttle::ThrottledMessage;
 
 pub use crate::accountant::limit::{BUDGET_LIMIT, fix_limit, list_limits, open_accountant};
+pub use crate::services::proxy::FORWARD_PROXY;
+pub use crate::store::snapshot::StoreSnapshot;
 pub use crate::store::standby::Standby;
 #[cfg(feature = "shared")]
 pub use crate::store::standby::{copy_authority, finish_authority_copy};

@@ -7,6 +7,7 @@ pub mod caller;
 pub mod connections;
 pub(crate) mod foreign;
 pub mod invitations;
+pub(crate) mod proxy;
 pub mod service;
 pub mod transport;
 

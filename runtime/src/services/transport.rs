@@ -16,6 +16,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::foreign::{FOREIGN_ANSWER, is_foreign, is_page};
+use super::proxy::{ForwardProxy, strip_credentials};
 use crate::api::{JobCreated, ProblemBody, ViewQuery};
 use crate::backoff::{Backoff, chance};
 use crate::blob::{BlobError, BlobStream};
@@ -43,9 +44,11 @@ pub fn stay_here() {
 /// # Errors
 /// [`CallError::Unreachable`] when this is no address.
 pub fn use_proxy(url: &str) -> Result<(), CallError> {
-    let peer = || format!("the proxy {url:?}");
-    Proxy::https(url)
-        .map_err(|error| CallError::Unreachable { peer: peer(), why: error.to_string() })?;
+    let peer = || format!("the proxy {:?}", strip_credentials(url));
+    Proxy::https(url).map_err(|error| CallError::Unreachable {
+        peer: peer(),
+        why: error.without_url().to_string(),
+    })?;
     PROXY.get_or_init(|| url.to_owned());
     Ok(())
 }
@@ -53,21 +56,40 @@ pub fn use_proxy(url: &str) -> Result<(), CallError> {
 /// A client that goes through the [proxy](use_proxy), if there is one: never to this machine, to what `NO_PROXY` names, or
 /// over plain HTTP, which is for private networks. The proxy sees hosts and sizes: TLS ends at the service.
 pub fn proxied(builder: ClientBuilder) -> ClientBuilder {
-    let of = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let named = || of("HTTPS_PROXY").or_else(|| of("https_proxy"));
     let builder = builder.no_proxy();
-    if STAYS.load(Ordering::Relaxed) {
-        return builder;
-    }
-    let Some(url) = PROXY.get().cloned().or_else(named) else { return builder };
-    let excepted = of("NO_PROXY").or_else(|| of("no_proxy")).unwrap_or_default();
-    let excepted = format!("localhost,127.0.0.0/8,::1,{excepted}");
+    let Some(ForwardProxy { url, excepted }) = find_proxy() else { return builder };
     match Proxy::https(&url) {
         Ok(proxy) => builder.proxy(proxy.no_proxy(NoProxy::from_string(&excepted))),
         Err(error) => {
+            let error = error.without_url();
             tracing::warn!(%error, "ignoring HTTPS_PROXY, because it is not a valid proxy address");
             builder
         }
+    }
+}
+
+fn find_proxy() -> Option<ForwardProxy> {
+    if STAYS.load(Ordering::Relaxed) {
+        return None;
+    }
+    let of = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let url = PROXY.get().cloned().or_else(|| of("HTTPS_PROXY")).or_else(|| of("https_proxy"))?;
+    let excepted = of("NO_PROXY").or_else(|| of("no_proxy")).unwrap_or_default();
+    Some(ForwardProxy { url, excepted: format!("localhost,127.0.0.0/8,::1,{excepted}") })
+}
+
+/// Returns why a request got no answer, with the remedy if one is known.
+pub(crate) fn explain_failure(error: reqwest::Error) -> String {
+    let url = error.url().filter(|_| error.is_connect()).cloned();
+    let error = error.without_url();
+    let causes = sources(&error);
+    let proxy =
+        url.and_then(|url| find_proxy()?.explain(url.as_str(), &causes, error.is_timeout()));
+    match (proxy, advice(&error)) {
+        (Some(proxy), Some(advice)) => format!("{proxy} ({causes}). Otherwise, {advice}"),
+        (Some(proxy), None) => format!("{proxy} ({causes})"),
+        (None, Some(advice)) => format!("{causes}; {advice}"),
+        (None, None) => causes,
     }
 }
 
@@ -417,13 +439,9 @@ impl Transport {
         ask: &Ask,
         max: usize,
     ) -> Result<StreamedAnswer, CallError> {
-        let unreachable = |error: reqwest::Error| {
-            let error = error.without_url();
-            let why = match advice(&error) {
-                Some(advice) => format!("{}; {advice}", sources(&error)),
-                None => sources(&error),
-            };
-            CallError::Unreachable { peer: peer.to_owned(), why }
+        let unreachable = |error: reqwest::Error| CallError::Unreachable {
+            peer: peer.to_owned(),
+            why: explain_failure(error),
         };
         let service = service(&ask.url);
         let until = self.lock_resting().get(service).copied();

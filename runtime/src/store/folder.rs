@@ -10,13 +10,13 @@ use sqlx::{Connection as _, SqliteConnection};
 
 use super::audit_log::{AuditEntry, AuditRow, logged};
 use super::{
-    BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, location, make_dir, open_private,
-    sync_dir, to_db,
+    BLOBS, BUSY, DATABASE, MOVED, StoreError, TERM_FILE, blocking, from_db, location, make_dir,
+    open_private, sync_dir, to_db,
 };
 use crate::clock::os_rng;
 
 /// What the folder begins with in which a copy holds the vectors until it has them.
-const HELD: &str = "copying-";
+pub(super) const HELD: &str = "copying-";
 /// Letters of a job's id, with which the names of what belongs to it begin.
 const ID: usize = 64;
 
@@ -61,6 +61,35 @@ pub async fn is_of_aggregator(dir: &Path) -> Result<bool, StoreError> {
 #[must_use]
 pub fn is_embedded(dir: &Path) -> bool {
     dir.join(DATABASE).is_file() && !dir.join(MOVED).exists()
+}
+
+/// Returns the operator's token of a service that has used `dir`, if the folder has no database.
+#[doc(hidden)]
+#[must_use]
+pub fn find_orphaned_token(dir: &Path) -> Option<PathBuf> {
+    let has_rows = fs::metadata(dir.join(DATABASE)).is_ok_and(|own| own.len() > 0);
+    Some(dir.join("operator.token")).filter(|token| !has_rows && token.exists())
+}
+
+/// Returns whether `dir` belongs to an authority whose rows are in PostgreSQL.
+#[doc(hidden)]
+#[must_use]
+pub fn has_terms(dir: &Path) -> bool {
+    dir.join(TERM_FILE).exists()
+}
+
+/// As [`records`], for the next few records behind the key `after`.
+#[doc(hidden)]
+pub async fn read_page(
+    dir: &Path,
+    kind: &str,
+    after: &str,
+) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
+    let sql = "SELECT key, value FROM records WHERE kind = $1 AND key > $2 ORDER BY key LIMIT 64";
+    let mut db = connect(dir, true).await?;
+    let rows = sqlx::query_as(sql).bind(kind).bind(after).fetch_all(&mut db).await?;
+    db.close().await?;
+    Ok(rows)
 }
 
 /// Returns at most `limit` audit events with numbers above `seq`, oldest first. The store needs no key for this.
@@ -158,13 +187,14 @@ impl Contents {
 /// Copies the store in `dir` into the new folder `to`, as it is at one moment. A service that has it open goes on.
 ///
 /// # Errors
-/// [`StoreError::Io`] where `to` is there already; failures of the file system or database.
+/// [`StoreError::Io`] if `to` exists or another copy is running; failures of the file system or database.
 pub async fn copy(dir: &Path, to: &Path) -> Result<(), StoreError> {
     let (from, to) = (dir.to_owned(), to.to_owned());
     if to.exists() {
         let error = std::io::Error::from(std::io::ErrorKind::AlreadyExists);
         return Err(StoreError::Io { path: to, error });
     }
+    let _turn = lock_copies(dir)?;
     let mut name = [0; 8];
     os_rng().fill_bytes(&mut name);
     let held = dir.join(format!("{HELD}{}", hex::encode(name)));
@@ -191,6 +221,17 @@ pub async fn copy(dir: &Path, to: &Path) -> Result<(), StoreError> {
     copied
 }
 
+/// Admits one copy at a time, because each [clears](clear) what the others hold.
+pub(super) fn lock_copies(dir: &Path) -> Result<fs::File, StoreError> {
+    let folder = fs::File::open(dir).map_err(StoreError::io(dir))?;
+    // A file system that cannot lock a folder must still allow backups.
+    if matches!(folder.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        let why = "another backup is running; try again when it has ended";
+        return Err(StoreError::io(dir)(std::io::Error::new(std::io::ErrorKind::WouldBlock, why)));
+    }
+    Ok(folder)
+}
+
 /// Lets go of what copies hold, also one that was killed: what is erased would stay there.
 pub(super) fn clear(dir: &Path) -> Result<(), StoreError> {
     for entry in fs::read_dir(dir).map_err(StoreError::io(dir))?.flatten() {
@@ -201,7 +242,8 @@ pub(super) fn clear(dir: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> {
+/// Copies the database into the folder `to`, and links the vectors of the same moment into `held`.
+pub(super) async fn capture(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> {
     let (store, target) = (from.to_owned(), to.to_owned());
     blocking(move || {
         clear(&store)?;
@@ -248,7 +290,11 @@ async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> 
         sqlx::query("INSERT OR REPLACE INTO copy.records (kind, key, value) VALUES ($1, '', $2)");
     mark.bind(location::KIND).bind(location::RESTORED).execute(&mut reader).await?;
     sqlx::query("COMMIT").execute(&mut reader).await?;
-    reader.close().await?;
+    Ok(reader.close().await?)
+}
+
+async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> {
+    capture(from, to, held).await?;
     let (from, to, held) = (from.to_owned(), to.to_owned(), held.to_owned());
     blocking(move || {
         let copied = |from: &Path, to: &Path| {

@@ -58,6 +58,7 @@ mod script;
 mod seal;
 #[cfg(feature = "shared")]
 mod shared;
+pub(crate) mod snapshot;
 #[cfg_attr(not(feature = "shared"), path = "no_standby.rs")]
 pub(crate) mod standby;
 mod states;
@@ -166,6 +167,19 @@ pub enum StoreError {
         .0.display()
     )]
     Sealed(PathBuf),
+    /// The command for a store's first key gives another key when it runs again.
+    #[error(
+        "--key-command returns a different key each time, so the store could never be opened again; save a key with \
+         `openssl rand -hex 32 >store.key`, and let the command print it"
+    )]
+    ChangingKey,
+    /// A service has run in the folder, but its database is gone.
+    #[error(
+        "a service has used {}, but store.sqlite is missing or empty; pass its --database or restore it from a backup. To start a \
+         new service, empty the folder",
+        .0.display()
+    )]
+    Lost(PathBuf),
     /// The store is older than its witness knows it.
     #[error(
         "STORE_ROLLED_BACK: {}: {}; put the latest store back, or see `quorate authority recover --help` for an authority \
@@ -200,7 +214,7 @@ pub enum StoreError {
     NoPostgres,
     /// The database of a shared store cannot be used.
     #[error(
-        "the database at {0} cannot be used: {1}; check its address, user and password (--database)"
+        "the database at {0} cannot be used: {1}; once it runs, check its address, user and password (--database)"
     )]
     NoDatabase(String, String),
     /// The bucket of a shared store cannot be used.
@@ -597,6 +611,9 @@ fn prepare(dir: &Path, embedded: bool) -> Result<(PathBuf, File), StoreError> {
     if embedded {
         if moved || (dir.join(TERM_FILE).exists() && !dir.join(DATABASE).exists()) {
             return Err(StoreError::Moved(dir));
+        }
+        if folder::find_orphaned_token(&dir).is_some() {
+            return Err(StoreError::Lost(dir));
         }
         // SQLite gives its companion files the mode of the database, so the mode is set before it.
         drop(open_private(&dir.join(DATABASE))?);

@@ -2,6 +2,7 @@
 //! sealed under a key that does not lie in the store.
 
 use std::borrow::Cow;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use chacha20poly1305::aead::{Aead as _, KeyInit as _, Payload};
@@ -13,7 +14,7 @@ use sha2::Sha256;
 use zeroize::Zeroizing;
 
 use super::inputs::INPUTS;
-use super::{AuditRecord, Store, StoreError, records};
+use super::{AuditRecord, Store, StoreError, blocking, records};
 use crate::clock::{now_ms, os_rng};
 
 /// Kinds of the records that hold secrets.
@@ -29,7 +30,10 @@ const LEAST: usize = 16;
 
 /// The key under which a store's secrets are sealed; clones share it.
 #[derive(Clone)]
-pub struct StoreKey(Arc<Secret<[u8; 32]>>);
+pub struct StoreKey(Arc<Secret<[u8; 32]>>, Option<KeySource>);
+
+/// Fetches a key once more.
+type KeySource = Arc<dyn Fn() -> Option<StoreKey> + Send + Sync + RefUnwindSafe>;
 
 impl StoreKey {
     /// The key that follows from these bytes, without white space at their ends; `None` when they are fewer
@@ -43,12 +47,19 @@ impl StoreKey {
         let mut key = Secret::new([0; 32]);
         let derive = Hkdf::<Sha256>::new(Some(b"quorate/store-key/1"), bytes);
         derive.expand(b"", key.expose_mut()).ok()?;
-        (bytes.len() >= LEAST).then(|| Self(Arc::new(key)))
+        (bytes.len() >= LEAST).then(|| Self(Arc::new(key), None))
+    }
+
+    /// Returns a key that begins to seal a store only if `source` gives no other one. A source may work only once.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_source(self, source: KeySource) -> Self {
+        Self(self.0, Some(source))
     }
 
     /// Returns the key that consists of these 32 random bytes.
     pub(super) fn of_random(bytes: &Secret<Vec<u8>>) -> Option<Self> {
-        Some(Self(Arc::new(Secret::new(bytes.expose().as_slice().try_into().ok()?))))
+        Some(Self(Arc::new(Secret::new(bytes.expose().as_slice().try_into().ok()?)), None))
     }
 
     /// Returns whether both keys open the same secrets.
@@ -104,8 +115,26 @@ impl Store {
         plain.ok_or_else(|| StoreError::Sealed(self.dir().to_owned()))
     }
 
+    /// Rejects a store's first key if its source gives another one every time.
+    async fn check_key_source(&self) -> Result<(), StoreError> {
+        let Some(key @ StoreKey(_, Some(source))) = self.key() else { return Ok(()) };
+        for kind in SECRETS {
+            let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;
+            let stored = Vec::from_iter(stored.into_iter().map(|(_, own)| Zeroizing::new(own)));
+            if stored.iter().any(|value| value.starts_with(MARK)) {
+                return Ok(());
+            }
+        }
+        let source = Arc::clone(source);
+        match blocking(move || Ok(source())).await? {
+            Some(again) if !again.is_same(key) => Err(StoreError::ChangingKey),
+            _ => Ok(()),
+        }
+    }
+
     /// Seals the secrets that a store without a key has written, and checks that this key opens the others.
     pub(super) async fn seal_all(&self) -> Result<(), StoreError> {
+        self.check_key_source().await?;
         let mut sealed_now = false;
         for kind in SECRETS {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;

@@ -87,9 +87,9 @@ impl Standby {
         }
         let timeline = within(fetch_timeline(&mut db)).await?;
         if timeline.is_none() && !is_synchronous {
-            tracing::warn!(
-                "a failover of PostgreSQL may go undetected; grant EXECUTE on pg_current_wal_lsn() and pg_walfile_name()"
-            );
+            let why = "it hides its timeline, so a failover that loses commits would go undetected; grant EXECUTE on \
+                 pg_current_wal_lsn() and pg_walfile_name(), or replicate synchronously and add synchronous_replication=true";
+            return Err(StoreError::NoDatabase(place, why.to_owned()));
         }
         let (blobs, known) = (Blobs::open(dir.join(BLOBS)).await?, TermMark::load(&dir).await?);
         let db = Db::Fenced(Box::new(Some(FencedSession { db, term: None }).into()));
@@ -230,6 +230,8 @@ impl Standby {
                  synchronous_replication=true to --database",
             ));
         } else if self.known != Some(latest.mark) {
+            // If replication stalls, ending a session reveals a commit that no replica has, and a promotion then counts as a
+            // loss. That false alarm is the safe side: such a commit looks like one that the authority has acted on.
             latest.mark.save(self.store.dir()).await?;
             self.known = Some(latest.mark);
         }

@@ -2,8 +2,9 @@
 //!
 //! A backup holds the signature key. Who can read one therefore stands in the settings of the authority: a
 //! request names other keys only from its own machine, with the token in the store and an approval in its folder.
+//! The aggregator applies the same rule to its backups.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind, Write};
 
 use anyhow::Context as _;
 use axum::Extension;
@@ -12,11 +13,10 @@ use axum::extract::State;
 use axum::http::{Extensions, HeaderMap, StatusCode};
 use quorate_protocols::json::from_json;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::wire::Name;
 use quorate_runtime::api::NewBackup;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::store::{Batch, Store, StoreError};
-use quorate_service::access::{Principal, act};
+use quorate_service::access::{AccessGuard, Principal, act};
 use quorate_service::http::Problem;
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
@@ -31,37 +31,40 @@ const SHOWN: usize = 24;
 
 /// Who can read backups, by the settings.
 #[derive(Debug)]
-pub(super) struct BackupReaders(Vec<String>);
+pub struct BackupReaders(Vec<String>);
 
 impl BackupReaders {
     /// # Errors
     /// A text that is no recipient: found at the start, not when the backup is needed.
-    pub(super) fn new(settings: Vec<String>) -> anyhow::Result<Self> {
+    pub fn new(settings: Vec<String>) -> anyhow::Result<Self> {
         for text in &settings {
             encrypted::check_recipient(text).map_err(anyhow::Error::msg).context("--backup-to")?;
         }
         Ok(Self(settings))
     }
 
-    /// Whom a backup is for: whom the request names, or all of these. `at_store` says that it comes from somebody
-    /// who can read the store, and may name anybody.
-    fn chosen(
+    /// Returns the recipients that a request names, or else all of these. Only a caller at the store may name others.
+    pub async fn choose(
         &self,
-        asked: Vec<String>,
-        at_store: bool,
-        authority: &Name,
+        guard: &AccessGuard,
+        request: &Extensions,
+        headers: &HeaderMap,
+        body: &[u8],
     ) -> Result<Vec<String>, Problem> {
+        let NewBackup { recipients: asked } = from_json(body)?;
+        let at_store = guard.is_at_store(request, headers, &asked).await;
+        let service = &guard.service().name;
         // Letters of either case make the same key.
         let same = |one: &str, other: &str| one.trim().eq_ignore_ascii_case(other.trim());
         let is_known = |one: &String| self.0.iter().any(|known| same(known, one));
         let why = match asked.iter().find(|one| !is_known(one)) {
             None if asked.is_empty() && self.0.is_empty() => {
-                format!("the settings of {authority} list no backup recipient")
+                format!("the settings of {service} list no backup recipient")
             }
             None if asked.is_empty() => return Ok(self.0.clone()),
             Some(other) if !at_store => {
                 let shown: String = other.chars().take(SHOWN).collect();
-                format!("{shown}… is not a backup recipient of {authority}")
+                format!("{shown}… is not a backup recipient of {service}")
             }
             _ => return Ok(asked),
         };
@@ -80,12 +83,10 @@ pub(super) async fn backup(
     headers: HeaderMap,
     body: Bytes,
 ) -> Answer {
-    let NewBackup { recipients } = from_json(&body)?;
-    let at_store = authority.guard.is_at_store(&request, &headers, &recipients).await;
-    let recipients = authority.readers.chosen(recipients, at_store, &authority.config.name)?;
+    let recipients = authority.readers.choose(&authority.guard, &request, &headers, &body).await?;
     let store = authority.guard.store();
     let plain = recovery::backup(store).await.map_err(|error| Problem::internal(&error))?;
-    let sealed = sealed(&recipients, &plain)?;
+    let sealed = seal(&recipients, &|out| out.write_all(&plain))?;
     let about = json!({ "recipients": recipients });
     let now = now_ms().to_le_bytes().to_vec();
     let batch = Batch::new().put_record(LAST_BACKUP, "", now);
@@ -93,8 +94,12 @@ pub(super) async fn backup(
     Ok(routes::octets(sealed))
 }
 
-fn sealed(recipients: &[String], plain: &[u8]) -> Result<Vec<u8>, Problem> {
-    encrypted::seal(recipients, plain).map_err(|error| match error.kind() {
+/// Encrypts what `write` writes.
+pub fn seal(
+    recipients: &[String],
+    write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
+) -> Result<Vec<u8>, Problem> {
+    encrypted::seal(recipients, write).map_err(|error| match error.kind() {
         ErrorKind::InvalidInput => Rejection::new(Code::Malformed, error.to_string()).into(),
         _ => Problem::internal(&error),
     })

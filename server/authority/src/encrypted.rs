@@ -1,7 +1,7 @@
 //! Files encrypted by `age`: backups.
 
 use std::fs::File;
-use std::io::{self, BufReader, ErrorKind, Read as _, Write as _};
+use std::io::{self, BufReader, ErrorKind, Read as _, Write};
 use std::path::Path;
 
 use age::secrecy::ExposeSecret as _;
@@ -18,11 +18,14 @@ pub(crate) fn check_recipient(text: &str) -> Result<(), String> {
     recipient(text).map(drop)
 }
 
-/// Encrypts `plain` for everybody in `recipients`.
+/// Encrypts what `write` writes, for everybody in `recipients`.
 ///
 /// # Errors
 /// [`ErrorKind::InvalidInput`] for recipients that are none, or that do not go together.
-pub(crate) fn seal(recipients: &[String], plain: &[u8]) -> io::Result<Vec<u8>> {
+pub(crate) fn seal(
+    recipients: &[String],
+    write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
+) -> io::Result<Vec<u8>> {
     let refuse = |why: String| io::Error::new(ErrorKind::InvalidInput, why);
     let recipients = recipients.iter().map(|text| recipient(text)).collect::<Result<Vec<_>, _>>();
     let recipients = recipients.map_err(refuse)?;
@@ -30,7 +33,7 @@ pub(crate) fn seal(recipients: &[String], plain: &[u8]) -> io::Result<Vec<u8>> {
     let encryptor = encryptor.map_err(|error| refuse(error.to_string()))?;
     let mut sealed = Vec::new();
     let mut output = encryptor.wrap_output(&mut sealed)?;
-    output.write_all(plain)?;
+    write(&mut output)?;
     output.finish()?;
     Ok(sealed)
 }
@@ -60,7 +63,7 @@ pub fn new_key() -> anyhow::Result<(String, Zeroizing<String>)> {
 ///
 /// # Errors
 /// Which of the two files is wrong, and how.
-pub(crate) fn open(file: &Path, identity: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
+pub fn open(file: &Path, identity: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
     let of_file = || file.display().to_string();
     let keys = IdentityFile::from_file(identity.display().to_string())
         .and_then(|keys| keys.into_identities().map_err(io::Error::other))

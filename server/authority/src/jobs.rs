@@ -1,7 +1,7 @@
 //! `POST /v1/jobs`: a manifest to sign off.
 
 use axum::body::Bytes;
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use quorate_protocols::continuity::check_own_keys;
 use quorate_protocols::fedv;
 use quorate_protocols::machine::Context;
@@ -29,7 +29,11 @@ pub(super) fn check_uncharged(has_entry: bool) -> Result<(), Rejection> {
     Ok(())
 }
 
-pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Bytes) -> Answer {
+pub(crate) async fn register(
+    State(authority): State<SharedAuthority>,
+    RawQuery(query): RawQuery,
+    body: Bytes,
+) -> Answer {
     let Message::Register(manifest) = routes::message(&body)? else {
         return Err(routes::wrong_message("register").into());
     };
@@ -57,6 +61,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
     if manifest.is_vertical() {
         return super::vertical::register(&authority, job, manifest, has_entry).await;
     }
+    let tagged = super::tag_keys::note_job(&authority, &manifest, query.as_deref()).await?;
     let (parties, state) = (authority.parties(), authority.clone());
     let register = move |known: Option<AuthorityJob>, cx: &mut Context<'_>| {
         let config = &state.config;
@@ -69,6 +74,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
             let why = "this authority was started without --aggregator, so it cannot fetch the ciphertexts of a threshold job";
             return Err(Rejection::new(Code::BadManifest, why).into());
         }
+        let rows = if known.is_none() { tagged } else { Batch::new() };
         let (next, outputs) = match known {
             Some(job) => job.handle(
                 cx,
@@ -83,7 +89,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
                 AuthorityJob::register(cx, &config.name, epoch, &config.minima, *manifest)?
             }
         };
-        Ok((next, outputs, Batch::new()))
+        Ok((next, outputs, rows))
     };
     routes::reply(authority.driver.create(job, register).await?.answer()?)
 }

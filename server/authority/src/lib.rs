@@ -7,7 +7,7 @@
 
 mod abort_certificates;
 mod about;
-mod backup;
+pub mod backup;
 mod bounds;
 mod budget;
 pub mod commands;

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{Authority, SharedAuthority};
-use crate::records::{INVITED_AGGREGATOR, MEMBER, PARTY};
+use crate::records::{INVITED_AGGREGATOR, MEMBER, PARTY, TAGGING_AGGREGATOR};
 
 /// What is known of a party besides its keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -90,6 +90,17 @@ impl Members {
 
     pub(super) fn note_hybrid(&mut self, party: &RosterEntry, own_epoch: u32) {
         self.hybrid.entry(party.party.clone()).or_default().insert((party.epoch, own_epoch));
+    }
+
+    /// Returns the parties that have had keys without an encapsulation, and so may have run a version without tags. Each comes
+    /// with whether that is over, because it has hybrid keys or was removed.
+    pub(super) fn list_classical(&self, own_epoch: u32) -> impl Iterator<Item = (&Name, bool)> {
+        let was_classical = move |entry: &&RosterEntry| {
+            !self.was_hybrid(&RosterEntry { epoch: 0, ..(*entry).clone() }, own_epoch)
+        };
+        self.keys.values().filter(was_classical).map(move |entry| {
+            (&entry.party, self.is_removed(&entry.party) || self.was_hybrid(entry, own_epoch))
+        })
     }
 
     pub(super) fn is_removed(&self, party: &Name) -> bool {
@@ -226,6 +237,8 @@ impl Authority {
             self.fact("aggregator.enrolled", json!({ "key": hex::encode(entry.verify.0) }));
         let batch =
             batch.put_record(INVITED_AGGREGATOR, "", encode(&entry.verify)).fact(audit_event);
+        // Only the operator's invitation lets an aggregator go back to a version without tags.
+        let batch = batch.del_record(TAGGING_AGGREGATOR, &hex::encode(entry.verify.0));
         self.change(batch, |members| members.aggregator = Some(entry.verify)).await
     }
 

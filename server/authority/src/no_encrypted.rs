@@ -14,7 +14,10 @@ pub(crate) fn check_recipient(_text: &str) -> Result<(), String> {
     Err(lack().to_string())
 }
 
-pub(crate) fn seal(_recipients: &[String], _plain: &[u8]) -> io::Result<Vec<u8>> {
+pub(crate) fn seal(
+    _recipients: &[String],
+    _write: &dyn Fn(&mut dyn io::Write) -> io::Result<()>,
+) -> io::Result<Vec<u8>> {
     Err(io::Error::new(io::ErrorKind::InvalidInput, lack().to_string()))
 }
 
@@ -22,6 +25,6 @@ pub fn new_key() -> anyhow::Result<(String, Zeroizing<String>)> {
     Err(lack())
 }
 
-pub(crate) fn open(_file: &Path, _identity: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
+pub fn open(_file: &Path, _identity: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
     Err(lack())
 }

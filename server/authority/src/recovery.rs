@@ -29,7 +29,7 @@ use zeroize::{Zeroize as _, Zeroizing};
 
 use super::records::{
     CLOSED_ACCOUNTS, COMPANIONS, ENCAPSULATION, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR,
-    LAST_BACKUP, MEMBER, NAME, PARTY, SUCCESSIONS, TENANT,
+    LAST_BACKUP, MEMBER, NAME, PARTY, SUCCESSIONS, TAGGING_AGGREGATOR, TENANT,
 };
 use super::{epochs, members};
 
@@ -37,7 +37,7 @@ use super::{epochs, members};
 const FORMAT: &[u8] = b"quorate-backup-1\n";
 /// Kinds of the records that outlive jobs and keys. Invitations and tokens do not: one that was used or revoked
 /// since would count again.
-const LASTING: [&str; 12] = [
+const LASTING: [&str; 13] = [
     NAME,
     BUDGET_LIMIT,
     PARTY,
@@ -46,6 +46,7 @@ const LASTING: [&str; 12] = [
     // The new keys open none of these, but they show which parties must stay hybrid.
     ENCAPSULATION,
     INVITED_AGGREGATOR,
+    TAGGING_AGGREGATOR,
     SUCCESSIONS,
     joining::SERVICE,
     access::CLOSED,

@@ -22,6 +22,7 @@ use quorate_protocols::policy::Spent;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::round::messages::Message;
+use quorate_protocols::round::totals::CAN_TAG;
 use quorate_protocols::wire::{Name, decode, encode};
 use quorate_runtime::blob::{BlobReader, BlobStream, WHOLE_BYTES};
 use quorate_runtime::caller::Subject;
@@ -439,7 +440,7 @@ impl AuthorityClients {
             return AuthorityAnswer::Refused(Rejection::new(Code::Expired, why));
         }
         let path = match request {
-            Message::Register(_) => format!("{url}/v1/jobs"),
+            Message::Register(_) => format!("{url}/v1/jobs?{CAN_TAG}"),
             Message::PromiseRequest(_) => format!("{url}/v1/jobs/{job}/promises"),
             Message::KeyRequest(_) => format!("{url}/v1/jobs/{job}/keys"),
             Message::KeyAsk(_) => format!("{url}/v1/jobs/{job}/key-posts"),

@@ -7,6 +7,7 @@ mod about;
 mod accounts;
 mod at_hand;
 mod authorities;
+mod backup;
 mod bounds;
 mod companions;
 mod console;
@@ -59,6 +60,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
 use futures_util::future::BoxFuture;
+use quorate_authority::backup::BackupReaders;
 use quorate_client::joining;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
@@ -152,6 +154,7 @@ pub(crate) struct Aggregator {
     /// Jobs that are to be run.
     starting: mpsc::UnboundedSender<Hash>,
     guard: Arc<AccessGuard>,
+    backup_readers: BackupReaders,
     log: Arc<ServiceLog>,
     /// True once the service is stopping: long polls end early.
     stopping: watch::Sender<bool>,
@@ -159,6 +162,7 @@ pub(crate) struct Aggregator {
 
 pub(crate) use page_query::PageQuery;
 pub(crate) use result_entry::ResultEntry;
+pub(crate) use results::find_lost_sum;
 
 pub(crate) type SharedAggregator = Arc<Aggregator>;
 
@@ -282,6 +286,7 @@ async fn open_and_serve(
     listener: TcpListener,
     shutdown: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
+    let backup_readers = BackupReaders::new(std::mem::take(&mut setup.backup_to))?;
     let store = Store::open_with(&config.store, &setup.store).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     let (own, actor) = (Arc::clone(&keys.identity), Name::new("aggregator")?);
@@ -331,6 +336,7 @@ async fn open_and_serve(
         sum_readers: sum_erasure::SumReaders::default(),
         starting,
         guard: Arc::clone(&guard),
+        backup_readers,
         log,
         stopping: watch::Sender::new(false),
     });
@@ -407,6 +413,7 @@ fn router(aggregator: &SharedAggregator, is_log_public: bool) -> Router {
     let routes = Routes::new(guard)
         .on(M::GET, "/v1/aggregator", &[Right::Everyone], about::about)
         .on(M::POST, "/v1/invitations", operator, directory::invite)
+        .on(M::POST, "/v1/backup", operator, backup::back_up)
         .long(M::POST, "/v1/jobs", &[Right::Creator], jobs::create)
         .on(M::GET, "/v1/jobs", all_jobs, jobs::list)
         .on(M::POST, "/v1/offers", party, offers::offer)

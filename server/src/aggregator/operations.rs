@@ -2,8 +2,8 @@
 
 use quorate_client::api::{
     AggregatorInfo, CreateQuery, FrozenRound, JobCompanions, JobCreated, JobFile, JobStatus,
-    JobsQuery, NewLine, Offer, Offered, PackagesRequest, RoundReport, VerticalQuery, ViewQuery,
-    WithSum, job_examples,
+    JobsQuery, NewBackup, NewLine, Offer, Offered, PackagesRequest, RoundReport, VerticalQuery,
+    ViewQuery, WithSum, job_examples,
 };
 use quorate_protocols::tlog::exchange::{CheckpointQuery, LogUpdate, PartyCosignatures};
 use quorate_runtime::blob::{MissingChunks, WithChunks};
@@ -34,6 +34,12 @@ pub(super) fn list() -> Vec<Operation> {
         ),
         get("POST /v1/invitations", "Returns the aggregator's invitation", many::<NewLine>())
             .with(201),
+        send(
+            "POST /v1/backup",
+            "Returns a tar archive of the store, encrypted to the keys in the aggregator's settings",
+            one::<NewBackup>(),
+            octets(),
+        ),
         send("POST /v1/jobs", "Creates a job", job, one::<JobCreated>())
             .with(201)
             .query::<CreateQuery>(),

@@ -9,11 +9,11 @@ use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
-use quorate_runtime::blob::{Blob, BlobReader, WithChunks};
-use quorate_runtime::store::StoreError;
+use quorate_runtime::blob::{Blob, BlobError, BlobReader, WithChunks};
+use quorate_runtime::store::{Blobs, StoreError, folder};
 use quorate_service::driver::{Driver, Failure};
 use quorate_service::http::Problem;
-use quorate_service::http::blob::{chunk_response, download_response};
+use quorate_service::http::blob::download_response;
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 
@@ -81,6 +81,33 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
     Ok(BlobReader::new(store.blobs(), &space, blob))
 }
 
+/// Reads all sums in the copy of a store, and describes the first one that is missing or damaged.
+pub(crate) async fn find_lost_sum(copy: &std::path::Path) -> Result<Option<String>, StoreError> {
+    let (blobs, mut last) = (Blobs::open(copy.join("blobs")).await?, String::new());
+    loop {
+        let page = folder::read_page(copy, RESULT, &last).await?;
+        for (key, record) in &page {
+            let (job, round) = key.split_once('/').ok_or(StoreError::BadNumber)?;
+            let (Ok(job), Ok(round), Ok(blob)) =
+                (routes::job_id(job), round.parse(), Blob::from_record(record))
+            else {
+                return Err(StoreError::BadNumber);
+            };
+            let sum = BlobReader::new(&blobs, &result_space(&job, round), blob);
+            for index in 0..sum.bulk().leaves().len() as u64 {
+                if let Err(error) = sum.chunk(index).await {
+                    return Ok(Some(format!(
+                        "the sum of round {round} of job {job} is missing or damaged ({error}); restore the folder blobs/{job} \
+                         from an earlier backup, or delete the job"
+                    )));
+                }
+            }
+        }
+        let Some((key, _)) = page.last() else { return Ok(None) };
+        last.clone_from(key);
+    }
+}
+
 /// Returns a sum that a caller asks for, which delays the erasure of the job's sums.
 async fn requested(aggregator: &Aggregator, job: &str, round: u32) -> Answer<BlobReader> {
     let job = routes::job_id(job)?;
@@ -103,5 +130,15 @@ pub(crate) async fn chunk(
     Path((job, round, index)): Path<(String, u32, u64)>,
 ) -> Answer {
     let reader = requested(&aggregator, &job, round).await?;
-    chunk_response(&reader, index).await
+    match reader.chunk(index).await {
+        Err(BlobError::Store(StoreError::NoChunk(hash))) => {
+            // An erasure deletes the record first.
+            let key = result_key(&routes::job_id(&job)?, round);
+            match aggregator.store().get_record(RESULT, &key).await? {
+                Some(_) => Err(StoreError::Damaged(hash).into()),
+                None => Err(StoreError::NoChunk(hash).into()),
+            }
+        }
+        chunk => Ok(routes::octets(chunk?)),
+    }
 }

@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use clap::Args;
+use quorate_authority::commands::BackupReaderArgs;
 use quorate_service::commands::client::address;
 use quorate_service::commands::serve::{Common, announced, listen, named, started, with_files};
 
@@ -27,6 +28,8 @@ pub(super) struct AggregatorArgs {
     authorities: Vec<String>,
     #[command(flatten)]
     shared: SharedArgs,
+    #[command(flatten)]
+    readers: BackupReaderArgs,
 }
 
 pub(super) async fn run(args: AggregatorArgs) -> anyhow::Result<()> {
@@ -36,6 +39,7 @@ pub(super) async fn run(args: AggregatorArgs) -> anyhow::Result<()> {
     let common = args.common.context("specify the aggregator's folder with --store")?;
     let mut setup = common.access_args.setup(&common.store_args)?;
     setup.store = args.shared.with(setup.store)?;
+    setup.backup_to = args.readers.into_keys();
     let stop = common.stop()?;
     let otlp = common.otlp.clone();
     let config = aggregator::AggregatorConfig {

@@ -1,4 +1,4 @@
-//! `quorate backup`: writes the encrypted backup from which an authority can be recovered.
+//! `quorate backup`: writes the encrypted backup of an authority or aggregator.
 
 use std::fs::OpenOptions;
 use std::io::{Read as _, Write as _};
@@ -10,6 +10,7 @@ use quorate_authority::encrypted;
 use quorate_client::api::NewBackup;
 use quorate_client::payments::civil::format_time;
 use quorate_runtime::clock::{now_ms, os_rng};
+use quorate_runtime::invitations::ServiceKind;
 use quorate_service::access::BackupApproval;
 use quorate_service::commands::operator_args::Operator;
 use quorate_service::say;
@@ -24,7 +25,7 @@ pub(super) struct BackupArgs {
     #[command(flatten)]
     operator: Operator,
     /// Public key of `age` that can read the backup; may be repeated. The default is `backup-to` in the
-    /// authority's settings. Other keys are accepted only with --store, on the authority's machine.
+    /// service's settings. Other keys are accepted only with --store, on the service's machine.
     #[arg(long = "to", value_name = "AGE1...")]
     recipients: Vec<String>,
     /// File for the backup.
@@ -34,7 +35,7 @@ pub(super) struct BackupArgs {
     #[arg(long, value_name = "DIR", conflicts_with = "out")]
     out_dir: Option<PathBuf>,
     /// File for a new secret key that reads backups. The public key is printed. Keep the file on another machine than
-    /// the authority.
+    /// the service.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["recipients", "out", "out_dir"])]
     make_key: Option<PathBuf>,
 }
@@ -47,11 +48,14 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
     let out = args.out.or_else(|| args.out_dir.map(|dir| dir.join(name)));
     let out = out.context("the destination is missing; give --out FILE.age")?;
     check_replaceable(&out)?;
-    let service = args.operator.authority()?;
-    // Recipients in the authority's settings need no approval, so a read-only folder is not an error.
+    let (service, known) = args.operator.service()?;
+    // Recipients in the service's settings need no approval, so a read-only folder is not an error.
     let folder = args.operator.folder().filter(|_| !args.recipients.is_empty());
     let _approval = folder.map(|folder| BackupApproval::create(folder, &args.recipients));
-    let about: serde_json::Value = service.json("/v1/authority").await?;
+    let about: serde_json::Value = match known.kind {
+        ServiceKind::Authority => service.json("/v1/authority").await?,
+        ServiceKind::Aggregator => serde_json::Value::Null,
+    };
     let asked = serde_json::to_vec(&NewBackup { recipients: args.recipients })?;
     // A temporary name protects an older backup from a broken connection. It must not be the name of another file.
     let new = out.with_extension(format!("{:016x}.part", os_rng().next_u64()));

@@ -14,7 +14,7 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
-use quorate_runtime::store::{DATABASE, Store, StoreError};
+use quorate_runtime::store::{DATABASE, Store, StoreError, folder};
 use quorate_runtime::transport::CallError;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::service;
@@ -78,6 +78,11 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
         Ok(checkup) => checkup,
         Err(CallError::Unreachable { why, .. }) => {
             let what = format!("{} {} does not answer: {why}", known.kind.as_str(), known.name);
+            if args.whose.folder().is_some_and(folder::has_terms) {
+                let remedy = "a standby keeps its port closed, so check the active process; if there is none, start the \
+                              service, or read the end of its log";
+                return Ok(vec![Finding::problem("NOT_RUNNING", &what, remedy)]);
+            }
             let mut findings = vec![Finding::problem(
                 "NOT_RUNNING",
                 &what,

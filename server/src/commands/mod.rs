@@ -102,7 +102,7 @@ enum Command {
     Party(party::PartyArgs),
     /// Create, list and revoke the access tokens of a service.
     Token(token::TokenArgs),
-    /// Write an encrypted backup from which an authority can be recovered.
+    /// Write an encrypted backup of a running authority or aggregator.
     Backup(backup::BackupArgs),
     /// Demonstrate a protocol on this machine, with injected faults or with noise.
     Demo(DemoArgs),

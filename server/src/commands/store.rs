@@ -274,6 +274,9 @@ async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     }
     let copied = folder::copy(&args.store, &args.out).await;
     copied.with_context(|| format!("cannot write the copy {}", args.out.display()))?;
+    if let Some(lost) = crate::aggregator::find_lost_sum(&args.out).await? {
+        bail!("the copy {} is incomplete, because {lost}", args.out.display());
+    }
     say!(
         "wrote a copy to {}; if the store is lost, start the aggregator from this copy",
         args.out.display()

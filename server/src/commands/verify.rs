@@ -160,6 +160,10 @@ fn format_json(audit: &LogAudit) -> Value {
     for (index, finding) in audit.report.findings.iter().enumerate() {
         report["findings"][index]["verdict"] = audit.name_verdict(Some(finding)).into();
     }
+    for (index, job) in audit.report.jobs.iter().enumerate() {
+        report["jobs"][index]["verified_by"] =
+            json!(audit.verified_by.get(&job.job).cloned().unwrap_or_default());
+    }
     report
 }
 

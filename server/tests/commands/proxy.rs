@@ -2,6 +2,10 @@
 
 use std::io::{BufRead, BufReader, Write as _};
 use std::net::TcpListener;
+use std::sync::Arc;
+
+use rustls::pki_types::PrivateKeyDer;
+use rustls::{ServerConfig, ServerConnection};
 
 use super::{quorate, text};
 
@@ -47,4 +51,56 @@ fn what_leaves_the_machine_goes_through_the_proxy_and_nothing_else() {
         };
         assert_eq!(asked(local), None, "{near}");
     }
+}
+
+/// Starts a server with a certificate of an unknown issuer, and returns its address. With a `status`, it first answers a
+/// `CONNECT`, as a proxy that inspects TLS does.
+pub(crate) fn serve_untrusted(status: Option<u16>) -> String {
+    let own = rcgen::generate_simple_self_signed(["agg.example".to_owned()]).unwrap();
+    let key = PrivateKeyDer::Pkcs8(own.signing_key.serialize_der().into());
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let config =
+        ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let config = config.unwrap().with_no_client_auth();
+    let config = Arc::new(config.with_single_cert(vec![own.cert.der().clone()], key).unwrap());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().map(Result::unwrap) {
+            if let Some(status) = status {
+                BufReader::new(&stream).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+                stream.write_all(format!("HTTP/1.1 {status} X\r\n\r\n").as_bytes()).unwrap();
+            }
+            drop(ServerConnection::new(Arc::clone(&config)).unwrap().complete_io(&mut stream));
+        }
+    });
+    address
+}
+
+#[test]
+fn an_error_names_the_proxy_that_caused_it_but_not_its_password() {
+    let fail = |service: &str, proxy: &str| {
+        let mut command = quorate();
+        command.args(["job", "list", "--aggregator", &format!("https://{service}")]);
+        command.args(["--proxy", &format!("http://anna:top@secret@{proxy}")]);
+        let said = text(&command.output().unwrap().stderr);
+        assert!(!said.contains("secret"), "{said}");
+        said
+    };
+    for (proxy, cause) in [
+        ("127.0.0.1:1".to_owned(), "is unreachable"),
+        (serve_untrusted(Some(407)), "requires a valid login"),
+        (serve_untrusted(Some(403)), "opened no tunnel"),
+        (serve_untrusted(Some(200)), "probably inspects TLS"),
+    ] {
+        let said = fail("agg.example:7100", &proxy);
+        assert!(said.contains(&format!("reached: the forward proxy {proxy} {cause}")), "{said}");
+        assert!(!said.contains("is the service running there?"), "{said}");
+    }
+    let bypassed = fail(&serve_untrusted(None), "127.0.0.1:1");
+    assert!(
+        bypassed.contains("UnknownIssuer") && !bypassed.contains("the forward proxy"),
+        "{bypassed}"
+    );
+    assert!(fail("127.0.0.1:1", "host:port").contains("the proxy \"host:port\""));
 }

@@ -3,6 +3,9 @@
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
 
+use quorate_authority::encrypted;
+use quorate_runtime::internal::StoreSnapshot;
+
 use super::{ChildProcess, ProcessDeployment, quorate, text};
 
 /// Creates an operator's token in a file of its name.
@@ -42,6 +45,103 @@ fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
     assert!(is_suspended(&world, "anna") && !is_suspended(&world, "bert"));
     assert_eq!(world.run("token list --store copy").matches("SUSPENDED").count(), 1);
     assert_eq!(world.run("log --store copy --kind store.restored,token.kept").lines().count(), 2);
+}
+
+#[test]
+fn a_token_fetches_one_file_that_restores_the_aggregator() {
+    let mut world = ProcessDeployment::start();
+    let (job, data) = (world.create("kept", 2, 1), world.write("d.csv", "1,2,3\n"));
+    let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
+    let [reader, thief] =
+        ["reader", "thief"].map(|key| world.run(&format!("backup --make-key {key}")));
+    create(&world, "anna", "--store agg");
+    let back_up = "backup --token anna --out agg.age";
+    assert!(world.fail(back_up).contains("list no backup recipient"));
+    world.kill("agg");
+    world.resume("agg", &format!("--store agg --backup-to {}", reader.trim()));
+    assert!(
+        world.fail(&format!("{back_up} --to {}", thief.trim())).contains("BACKUP_READER_UNKNOWN")
+    );
+    // This name exceeds the 100 bytes of a tar header, as those of chunks do.
+    let vector = format!("blobs/{}", "v".repeat(130));
+    world.write(&format!("agg/{vector}"), "values");
+    world.run(back_up);
+    assert_eq!(world.run("log --store agg --kind backup --person anna").lines().count(), 1);
+    run_shell(&world, "! ls -d agg/copying-* 2>/dev/null");
+    world.kill("agg");
+
+    let archive = encrypted::open(&world.path("agg.age"), &world.path("reader")).unwrap();
+    std::fs::write(world.path("agg.tar"), &*archive).unwrap();
+    run_shell(
+        &world,
+        &format!("mkdir copy; tar xf agg.tar -C copy; cmp agg/{vector} copy/{vector}"),
+    );
+    assert_eq!(world.path("copy").read_dir().unwrap().count(), 2, "only rows and vectors");
+    world.run("store restored --store copy");
+    world.resume("agg", "--store copy");
+    assert!(is_suspended(&world, "anna"));
+    assert!(
+        world
+            .run(&format!("job result {job} --token copy/operator.token"))
+            .contains("sum: [2,4,6]")
+    );
+}
+
+#[tokio::test]
+async fn an_aggregator_makes_one_backup_at_a_time_and_of_limited_size() {
+    let mut world = ProcessDeployment::start();
+    let reader = world.run("backup --make-key reader");
+    let back_up = format!("backup --store agg --out agg.age --to {}", reader.trim());
+    let running = StoreSnapshot::take(&world.path("agg")).await.unwrap();
+    for second in [back_up.as_str(), "store backup --store agg --out copy"] {
+        assert!(world.fail(second).contains("another backup is running"));
+    }
+    std::fs::File::create(world.path("agg/blobs/sparse")).unwrap().set_len(250 << 20).unwrap();
+    assert!(world.fail(&back_up).contains("has 251 MiB, and a backup file holds at most 250 MiB"));
+    world.kill("agg");
+    assert!(running.dir().exists());
+    world.resume("agg", "--store agg");
+    assert!(!running.dir().exists() && !world.path("agg.age").exists());
+}
+
+#[test]
+fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
+    let mut world = ProcessDeployment::start();
+    world.create("ready", 2, 1);
+    world.write("long.toml", "max_parties = 2\nquorum = 2\n[sum]\ndim = 140000\nmax_abs = 9\n");
+    let (job, data) = (world.run("job create long.toml"), "1,".repeat(139_999) + "1\n");
+    let (job, data) = (job.trim(), world.write("d.csv", &data));
+    let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", job]));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
+    world.run("store backup --store agg --out whole");
+    world.kill("agg");
+    run_shell(&world, "rm -r agg/blobs/*/results");
+    world.resume("agg", "--store agg");
+    assert!(world.fail(&format!("job result {job}")).contains("STORE_DAMAGED"));
+    let reader = world.run("backup --make-key reader");
+    let back_up = format!("backup --store agg --out agg.age --to {}", reader.trim());
+    for command in [back_up.as_str(), "store backup --store agg --out copy"] {
+        assert!(world.fail(command).contains(&format!("round 0 of job {job} is missing")));
+    }
+    world.run(&format!("job delete {job} --yes"));
+    world.run(&back_up);
+}
+
+#[test]
+fn neither_a_random_key_nor_a_lost_database_replaces_an_authority() {
+    let mut world = ProcessDeployment::start();
+    let reader = world.run("backup --make-key reader");
+    world.run(&format!("backup --store auth-1 --out auth.age --to {}", reader.trim()));
+    world.kill("auth-1");
+    let rotate = "authority rotate --store auth-1";
+    let random = format!("{rotate} --key-command cat</proc/sys/kernel/random/uuid");
+    assert!(world.fail(&random).contains("a different key each time"));
+    world.run(rotate);
+    run_shell(&world, "rm auth-1/store.sqlite*");
+    let start = "authority --name auth-1 --store auth-1 --listen 127.0.0.1:0";
+    assert!(world.fail(start).contains("store.sqlite is missing or empty"));
+    world.run("authority recover --store auth-1 --backup auth.age --identity reader");
 }
 
 #[test]

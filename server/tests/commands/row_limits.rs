@@ -126,6 +126,19 @@ fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
         assert!(!world.run("card model.json").contains("Row limit"));
         let (_, json) = result(&world, "--evaluate model.json --max-rows 50000");
         assert_eq!(json["row_limit"]["max_rows"], 50_000);
+        let (_, json) = result(&world, "--evaluate model.json");
+        assert_eq!(json["row_limit"]["max_rows"], (1u64 << 32) / 3);
+    }
+}
+
+#[test]
+fn the_creator_hears_only_of_a_limit_that_a_table_can_reach() {
+    let world = deployment([900, 800, 700]);
+    for (parties, note) in [("3", None), ("3 --model logistic", Some(1 << 20))] {
+        let created = world.attempt(&format!("job create --train s.toml --parties {parties}"));
+        let said = text(&created.stderr);
+        let rows = said.split_once("tables of up to ").and_then(|(_, rest)| rest.split_once(' '));
+        assert_eq!(rows.map(|(rows, _)| rows.parse::<u64>().unwrap()), note, "{said}");
     }
 }
 

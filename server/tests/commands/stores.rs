@@ -199,6 +199,7 @@ mod external {
         };
         let (running, before) = start("old").unwrap();
         world.run("token create anna --role observer --store node");
+        assert!(world.fail("backup --store node --out b.age").contains("back up PostgreSQL"));
         let early = shared("store rekey --store-key old --new-key new");
         let early: Vec<_> = early
             .get_args()

@@ -70,6 +70,7 @@ fn only_the_model_that_a_bank_computed_is_proved() {
     // A bank confirms only its own jobs.
     assert_verdict(&world, "--policy 3.txt", 2, "no policy confirms all results");
     assert_verdict(&world, "--policy 3.txt --seen 0.txt", 0, "Results confirmed by: bank-0");
+    assert_verdict(&world, "--policy 3.txt --seen 0.txt", 0, "Totals verified by: bank-3");
 
     let check = |model: &Value, flags: &str, status: i32, words: &str| {
         world.write("model.json", &model.to_string());

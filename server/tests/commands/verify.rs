@@ -108,6 +108,23 @@ fn the_manual_answers_an_auditors_four_questions() {
 }
 
 #[test]
+fn a_job_that_was_never_approved_leaves_nothing_to_prove() {
+    let mut world = ProcessDeployment::start();
+    run_job(&world, "first");
+    world.kill("auth-1");
+    world.run(&format!("job cancel {}", world.create("cancelled", 3, 1)));
+    world.resume("auth-1", "--store auth-1");
+    run_job(&world, "later");
+    for block in &list_blocks("sh")[..2] {
+        run_shell(&world, block);
+    }
+    let (status, _, report) = verify(&world);
+    assert_eq!(status, 0, "{report}");
+    run_shell(&world, "rm -r logs/auth-1");
+    assert_eq!(verify(&world).0, 2);
+}
+
+#[test]
 fn banks_that_leave_a_job_cosign_its_results() {
     let world = ProcessDeployment::start();
     run_job(&world, "totals");

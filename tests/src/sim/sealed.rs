@@ -262,7 +262,8 @@ fn two_results_of_one_round() -> Result<(), String> {
     };
     // The values of the roots do not depend on the discounts.
     let sums: Vec<i64> = stage.add_in_the_clear().into_iter().map(u64::cast_signed).collect();
-    let (rule, hints) = (spec.split_rule(), NodeHints { is_root: true, ..NodeHints::default() });
+    let (rule, hints) =
+        (spec.split_rule(spec.pair_bits), NodeHints { is_root: true, ..NodeHints::default() });
     let expected = sums.chunks(sums.len() / 4).map(|node| rule.decide_vartime(node, &hints) & 0x7f);
     if !expected.eq(words.iter().map(|word| word & 0x7f)) {
         return Err("an honest run opens other words than the rule".into());
@@ -280,6 +281,13 @@ fn more_outputs_than_nodes() -> Result<(), String> {
         stage.ask(SearchRequest::Deal { begin, nonce: vec![0; CIPHERTEXT_BYTES], part: 0 }),
         Code::WrongLength,
     )?;
+    let Workload::Boost(trees) = &stage.honest.lab.manifest.workload else {
+        unreachable!("the stage trains trees")
+    };
+    for dropped_bits in [honest.dropped_bits - 1, trees.pair_bits + 1] {
+        let begin = stage.sign(Begin { dropped_bits, ..honest.clone() });
+        expect(stage.ask(SearchRequest::Begin(begin)), Code::Malformed)?;
+    }
     let begin = stage.sign(Begin { label: Label([1; 32]), ..honest.clone() });
     expect(stage.ask(SearchRequest::Begin(begin)), Code::NotFrozen)?;
     stage.honest.authorities.swap(0, 1);

@@ -32,6 +32,9 @@ pub const CHECKS: [(Check, Scenario); 6] = [
 ];
 
 const LABEL: Label = Label([7; 32]);
+/// The hashes that two results name as the one before.
+const FIRST: Hash = Hash([0; 32]);
+const LATER: Hash = Hash([1; 32]);
 
 fn expect<T>(what: &str, outcome: Result<T, Rejection>, code: Option<Code>) -> Result<(), String> {
     let found = outcome.err().map(|rejection| rejection.code);
@@ -48,7 +51,7 @@ fn make_lab(ring: Ring) -> Lab {
 /// A sum as the aggregator announces it.
 #[derive(Clone)]
 struct AnnouncedSum {
-    round: u32,
+    previous: Hash,
     label: Label,
     members: Vec<usize>,
     sum: Vec<u8>,
@@ -63,7 +66,7 @@ impl AnnouncedSum {
         for &party in members {
             let (keys, plain) = (&lab.parties[party], lab.plaintext(party, 0, Hash([0; 32])));
             let (shared, nonce) = (lab.shared_keys(keys), Nonce([9; 16]));
-            let terms = TaggedSum { round: 0, label: LABEL, len: plain.len() as u64 };
+            let terms = TaggedSum { previous: FIRST, label: LABEL, len: plain.len() as u64 };
             let own = (&lab.tag_key(party), &keys.entry.party);
             let mut polynomial = terms.begin_tag(&lab.manifest, own, (&shared, nonce));
             polynomial.absorb(&plain);
@@ -72,16 +75,16 @@ impl AnnouncedSum {
             sum.resize(plain.len(), 0);
             sum.chunks_mut(width).zip(plain.chunks(width)).for_each(|(sum, word)| add(sum, word));
         }
-        Self { round: 0, label: LABEL, members: members.to_vec(), sum, tag }
+        Self { previous: FIRST, label: LABEL, members: members.to_vec(), sum, tag }
     }
 
     fn record(&self, lab: &Lab) -> ResultRecord {
         ResultRecord {
             manifest: lab.manifest.hash(),
             label: self.label,
-            round: self.round,
+            round: u32::from(self.previous != FIRST),
             attempt: 0,
-            previous: Hash([0; 32]),
+            previous: self.previous,
             freeze: Hash([0; 32]),
             members: self.members.iter().map(|at| lab.parties[*at].entry.party.clone()).collect(),
             sum: bulk(&self.sum),
@@ -127,7 +130,7 @@ fn false_sums() -> Result<(), String> {
             ("the sum lacks a member", AnnouncedSum { sum: less.sum, ..all.clone() }),
             ("a member is not listed", AnnouncedSum { members: less.members, ..all.clone() }),
             ("another member is listed", AnnouncedSum { members: vec![0, 1, 2, 4], ..all.clone() }),
-            ("a replay under its own label", AnnouncedSum { round: 1, ..all.clone() }),
+            ("a replay under its own label", AnnouncedSum { previous: LATER, ..all.clone() }),
             ("a replay in another attempt", AnnouncedSum { label: Label([8; 32]), ..all.clone() }),
             ("more zeros", AnnouncedSum { sum: longer, ..all.clone() }),
         ];
@@ -150,7 +153,7 @@ fn a_sum_that_not_all_members_adopt() -> Result<(), String> {
     let earlier = AnnouncedSum::open(&lab, &[0, 1, 2]);
     let (record, label) = (earlier.record(&lab), Label([8; 32]));
     let tags =
-        [0, 1, 2].map(|at| vouch(&lab.tag_key(at), (0, &label), &record, &record.members[at]));
+        [0, 1, 2].map(|at| vouch(&lab.tag_key(at), (FIRST, &label), &record, &record.members[at]));
     let adopted = AnnouncedSum { label, tag: tags.into_iter().sum(), ..earlier };
     let sum = AnnouncedSum::open(&lab, &[0, 1, 3]).sum;
     let lies = [
@@ -160,7 +163,7 @@ fn a_sum_that_not_all_members_adopt() -> Result<(), String> {
             AnnouncedSum { tag: tags[0] + tags[1], members: vec![0, 1], ..adopted.clone() },
         ),
         ("another sum", AnnouncedSum { sum, ..adopted.clone() }),
-        ("another round", AnnouncedSum { round: 1, ..adopted.clone() }),
+        ("another round", AnnouncedSum { previous: LATER, ..adopted.clone() }),
     ];
     show(&lab, adopted, lies.map(|(what, lie)| (what.to_owned(), lie)).into())
 }
@@ -211,10 +214,11 @@ fn a_share_that_no_authority_signed() -> Result<(), String> {
     expect("another party's shares", combine(&lab.tag_shares(1)), Some(Code::BadKey))?;
     stolen[..32].fill(9);
     let thief = (&authority.name, &Identity::from_bytes(&stolen));
-    shares[1] = TagKeyShare::issue(&lab.manifest, thief, authority, &party.entry.party).unwrap();
+    shares[1] =
+        TagKeyShare::issue(&lab.manifest, thief, authority, &party.entry.party, true).unwrap();
     expect("an unsigned share", combine(&shares), Some(Code::BadKey))?;
     let own = (&authority.name, &authority.identity);
-    let asked = TagKeyShare::issue(&lab.manifest, own, authority, &name("aggregator"));
+    let asked = TagKeyShare::issue(&lab.manifest, own, authority, &name("aggregator"), true);
     expect("a share for a stranger", asked, Some(Code::UnknownParty))
 }
 

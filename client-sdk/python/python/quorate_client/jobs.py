@@ -418,6 +418,9 @@ class Evaluate(JobSpec):
             table["alert_at"] = _core.threshold(json.dumps(what), self.alert_at)[0]
         elif self.alert_at is not None:
             table["alert_at"] = self.alert_at
+        # Other schemes and shorter words may lack the room for all rows.
+        if not self.privacy and not {"scheme", "ring"} & self._general_keys().keys():
+            table["max_rows"] = max(table["max_rows"], (1 << 32) // max(self.parties, 1))
         return {"evaluate": table | dict(self.options)}
 
 

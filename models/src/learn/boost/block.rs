@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::pair;
+use quorate_protocols::wire::{decode_own, encode};
 use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
 use serde::{Deserialize, Serialize};
 
@@ -15,17 +16,25 @@ use super::super::roles::{ONE_ROW, weigh};
 use super::descent::{BinnedColumn, Descent};
 use super::histogram::SortedRows;
 use super::placed::PlacedBlock;
-use super::plan::{NodeRequest, PlanStep, RoundPlan};
+use super::plan::{NodeRequest, PlanStep, RoundPlan, TreeValues};
 use super::slopes::{RowSlopes, compute_slopes, extend_key, is_seen};
-use super::{find_bin, missing_place};
+use super::unsorted::NodeTable;
+use super::{find_bins, missing_place};
+use crate::scratch::{Piece, Scratch};
 
 /// Bits below a second derivative that count rows, if a cell of sealed trees has two words.
 pub(super) const ROW_BITS: u32 = 21;
 
+/// Trees that share one pass over the scores.
+const TREES_PER_PASS: usize = 4;
+
 /// Training rows or validation rows, with what they need not compute again in every round.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct BinnedBlock {
+    /// Empty while the columns are `spilled`.
     columns: Arc<[BinnedColumn]>,
+    #[serde(skip)]
+    spilled: Option<(Arc<Scratch>, Arc<Piece>)>,
     labels: Vec<u32>,
     /// The weight of each row, or nothing if the schema has no weights.
     weights: Vec<i64>,
@@ -49,6 +58,39 @@ pub(super) fn list_all_cells(spec: &BoostSpec, boost: &Boost) -> HistogramLayout
 /// The words of each row for one output of a bundle, and whether the row enters the histograms.
 type RowWords<const W: usize> = (Vec<[i64; W]>, Vec<bool>);
 
+/// The rows of a block in one tree.
+struct NodeRows<'a, const W: usize> {
+    leaves: BinnedColumn,
+    /// The histogram of each leaf.
+    places: &'a [u32],
+    /// A row counts if both keep it.
+    masks: [&'a [bool]; 2],
+    words: &'a [[i64; W]],
+}
+
+impl<const W: usize> NodeRows<'_, W> {
+    fn sort(self, histograms: usize) -> SortedRows<W> {
+        let Self { leaves, places, masks, words } = self;
+        match leaves {
+            BinnedColumn::Narrow(own) => SortedRows::new(own, masks, (places, histograms), words),
+            BinnedColumn::Wide(own) => SortedRows::new(own, masks, (places, histograms), words),
+        }
+    }
+
+    /// Returns each row's place among so many `nodes`, or after them, if a [`NodeTable`] has room for these.
+    fn list_places(&self, nodes: usize) -> Option<Vec<u8>> {
+        let BinnedColumn::Narrow(leaves) = &self.leaves else { return None };
+        let spare = u8::try_from(nodes).ok().filter(|_| NodeTable::holds::<W>(nodes + 1))?;
+        let places: [u32; 256] = pad(self.places);
+        let places = places.map(|place| u8::try_from(place).unwrap_or(spare));
+        let mut found = Vec::from_iter(leaves.iter().map(|leaf| places[usize::from(*leaf)]));
+        for (own, (one, other)) in found.iter_mut().zip(self.masks[0].iter().zip(self.masks[1])) {
+            *own = select_unpredictable(one & other, *own, spare);
+        }
+        Some(found)
+    }
+}
+
 impl BinnedBlock {
     /// Puts the rows into the bins of `boost`. `columns` are the cells of all columns.
     pub(super) fn new(
@@ -67,7 +109,7 @@ impl BinnedBlock {
             if own.bins.is_some() {
                 let (cuts, missing) =
                     (cuts.next().ok_or(LearnError::State)?, (missing_place(spec), spec.bins));
-                values.iter_mut().for_each(|value| *value = find_bin(cuts, *value, missing));
+                values = find_bins(cuts, &values, missing);
             }
             keys.iter_mut().zip(&values).for_each(|(key, value)| *key = extend_key(*key, *value));
             Ok(BinnedColumn::new(&values, own.width))
@@ -120,6 +162,27 @@ impl BinnedBlock {
         masked
     }
 
+    /// Moves the columns to a file, if there is one.
+    pub(super) fn spill(mut self, file: Option<&Arc<Scratch>>) -> Self {
+        if let Some(file) = file {
+            let piece = file.store(encode(&core::mem::take(&mut self.columns)));
+            self.spilled = Some((Arc::clone(file), Arc::new(piece)));
+        }
+        self
+    }
+
+    /// Does some work that reads the columns.
+    pub(super) fn with_columns(&mut self, work: impl FnOnce(&mut Self)) -> Result<(), LearnError> {
+        if let Some((file, piece)) = &self.spilled {
+            self.columns = decode_own(&file.load(piece)?).map_err(|_| LearnError::State)?;
+        }
+        work(self);
+        if self.spilled.is_some() {
+            self.columns = Arc::default();
+        }
+        Ok(())
+    }
+
     pub(super) const fn rows(&self) -> usize {
         self.labels.len()
     }
@@ -136,15 +199,17 @@ impl BinnedBlock {
         descent.find_leaves(&self.columns, self.rows())
     }
 
-    /// Adds tree number `tree` among those of all outputs to the scores, given the value of each node.
-    pub(super) fn add_tree(
+    /// Adds trees to the scores of so many `outputs`.
+    pub(super) fn add_trees(
         &mut self,
-        (tree, outputs): (usize, usize),
-        descent: &Descent,
-        values: &[i64],
+        (trees, outputs): (&[TreeValues], usize),
+        descents: &BTreeMap<usize, Descent>,
     ) {
-        let leaves = self.find_leaves(descent);
-        add_values(&mut self.scores, (tree, outputs), &leaves, values);
+        for trees in trees.chunks(TREES_PER_PASS) {
+            let leaves = trees.iter().map(|(tree, _)| (*tree, self.find_leaves(&descents[tree])));
+            let leaves = leaves.collect();
+            add_values(&mut self.scores, (trees, outputs), &leaves);
+        }
     }
 
     /// Takes the steps of a round, and adds the rows to `sums`, which has the histograms of each request.
@@ -156,18 +221,21 @@ impl BinnedBlock {
         let (spec, outputs) = (plan.spec, plan.spec.outputs());
         let (mut reached, mut leaves) = (Vec::new(), BTreeMap::<usize, BinnedColumn>::new());
         let mut words = BTreeMap::<(u32, usize), RowWords<W>>::new();
+        let mut table = NodeTable::default();
         for step in &plan.steps {
             match step {
                 PlanStep::Reset(base) => self.scores.fill(*base),
-                PlanStep::Complete(tree, values) => {
-                    self.add_tree((*tree, outputs), &plan.descents[tree], values);
-                }
+                PlanStep::Complete(trees) => self.add_trees((trees, outputs), &plan.descents),
                 PlanStep::Begin => reached.clone_from(&self.scores),
-                PlanStep::Reach(tree, values) => {
-                    let leaves = leaves
-                        .entry(*tree)
-                        .or_insert_with(|| self.find_leaves(&plan.descents[tree]));
-                    add_values(&mut reached, (*tree, outputs), leaves, values);
+                PlanStep::Reach(trees) => {
+                    for (tree, _) in trees {
+                        leaves
+                            .entry(*tree)
+                            .or_insert_with(|| self.find_leaves(&plan.descents[tree]));
+                    }
+                    for trees in trees.chunks(TREES_PER_PASS) {
+                        add_values(&mut reached, (trees, outputs), &leaves);
+                    }
                 }
                 PlanStep::Renew { bundle, level } => {
                     let own = compute_slopes(
@@ -189,16 +257,9 @@ impl BinnedBlock {
                         .remove(&request.tree)
                         .unwrap_or_else(|| self.find_leaves(&plan.descents[&request.tree]));
                     let masks = [&*is_entered, self.samples.get(iteration).unwrap_or(is_entered)];
-                    let nodes = (places.as_slice(), request.count_histograms(spec));
-                    let rows = match leaves {
-                        BinnedColumn::Narrow(leaves) => {
-                            SortedRows::new(leaves, masks.map(Vec::as_slice), nodes, words)
-                        }
-                        BinnedColumn::Wide(leaves) => {
-                            SortedRows::new(leaves, masks.map(Vec::as_slice), nodes, words)
-                        }
-                    };
-                    self.count(request, &rows, &mut sums[*number]);
+                    let masks = masks.map(Vec::as_slice);
+                    let rows = NodeRows { leaves, places, masks, words };
+                    self.count((spec, request), rows, &mut table, &mut sums[*number]);
                 }
             }
         }
@@ -208,22 +269,37 @@ impl BinnedBlock {
     /// Adds some rows to the histograms of a request.
     fn count<const W: usize>(
         &self,
-        request: &NodeRequest,
-        rows: &SortedRows<W>,
+        (spec, request): (&BoostSpec, &NodeRequest),
+        rows: NodeRows<'_, W>,
+        table: &mut NodeTable,
         sums: &mut [[i64; W]],
     ) {
-        let Some(layout) = &request.layout else { return rows.count(|_| 0, (sums, 1)) };
-        let joined = request.joined.iter();
-        let joined: Vec<_> =
-            joined.map(|own| (own.find_cells(&self.columns, self.rows()), own.start)).collect();
-        let mut narrow: Vec<_> = joined.iter().map(|(cells, start)| (&cells[..], *start)).collect();
+        let (nodes, histograms) = (request.nodes.len(), request.count_histograms(spec));
+        let Some(layout) = &request.layout else {
+            return rows.sort(histograms).count(|_| 0, (sums, 1));
+        };
+        let joined = request.joined.iter().map(|own| own.find_cells(&self.columns, self.rows()));
+        let joined = Vec::from_iter(joined);
+        let narrow = joined.iter().zip(&request.joined).map(|(own, at)| (&own[..], at.locate()));
+        let (mut narrow, mut wide) = (Vec::from_iter(narrow), Vec::new());
         for own in &layout.columns {
             match &self.columns[own.column] {
-                BinnedColumn::Narrow(cells) => narrow.push((cells, own.start)),
-                BinnedColumn::Wide(cells) => {
-                    rows.count(|row| own.start + usize::from(cells[row]), (sums, layout.cells));
+                BinnedColumn::Narrow(cells) => {
+                    narrow.push((cells, own.start..own.start + own.width))
                 }
+                BinnedColumn::Wide(cells) => wide.push((cells, own.start)),
             }
+        }
+        // Exact trees count under half of the rows, which sorting picks out.
+        if spec.is_sealed()
+            && wide.is_empty()
+            && let Some(places) = rows.list_places(nodes)
+        {
+            return table.count((&places, nodes), (&narrow, rows.words), (sums, layout.cells));
+        }
+        let rows = rows.sort(histograms);
+        for (cells, start) in wide {
+            rows.count(|row| start + usize::from(cells[row]), (sums, layout.cells));
         }
         rows.count_bytes(&narrow, (sums, layout.cells));
     }
@@ -234,17 +310,24 @@ impl BinnedBlock {
     /// same way as the others, so that time does not show it.
     fn list_words<const W: usize>(&self, spec: &BoostSpec, slopes: &[RowSlopes]) -> RowWords<W> {
         let is_sealed = spec.is_sealed();
-        let rows = slopes.iter().zip(self.weigh_labels()).zip(weigh_once(&self.labels));
-        let words = rows.map(|(([g, h], (_, weight)), (_, once))| {
-            let (g, h) = (weigh((*g).into(), weight), weigh((*h).into(), weight));
+        let pack = |[g, h]: [i64; 2], once: i64| {
             let all = match W {
                 1 => [pair([g, h]), 0, 0],
                 2 if is_sealed => [g, h << ROW_BITS | once, 0],
                 _ => [g, h, once],
             };
             core::array::from_fn(|word| all[word])
+        };
+        let rows = slopes.iter().zip(&self.labels).map(|([g, h], label)| {
+            (i64::from(*g), i64::from(*h), i64::from(*label != NOT_COUNTED))
         });
-        (words.collect(), slopes.iter().map(|own| is_sealed | (*own != [0, 0])).collect())
+        let words = if self.weights.is_empty() {
+            rows.map(|(g, h, once)| pack([g & -once, h & -once], once)).collect()
+        } else {
+            let rows = rows.zip(&self.weights);
+            rows.map(|((g, h, once), by)| pack([weigh(g, *by), weigh(h, *by)], once)).collect()
+        };
+        (words, slopes.iter().map(|own| is_sealed | (*own != [0, 0])).collect())
     }
 
     /// Draws the rows that the trees of an iteration use, unless they use all.
@@ -272,21 +355,42 @@ impl BinnedBlock {
     }
 }
 
+/// Returns the values of nodes with room for every byte as an index, which then needs no bounds check.
+fn pad<T: Copy + Default>(values: &[T]) -> [T; 256] {
+    let mut padded = [T::default(); 256];
+    padded[..values.len()].copy_from_slice(values);
+    padded
+}
+
+/// Adds at most [`TREES_PER_PASS`] trees to the scores, given each row's leaf in each tree.
 fn add_values(
     scores: &mut [i64],
-    (tree, outputs): (usize, usize),
-    leaves: &BinnedColumn,
-    values: &[i64],
+    (trees, outputs): (&[TreeValues], usize),
+    leaves: &BTreeMap<usize, BinnedColumn>,
 ) {
-    if let (1, BinnedColumn::Narrow(leaves)) = (outputs, leaves) {
-        // Every byte is an index within these bounds.
-        let mut padded = [0; 256];
-        padded[..values.len()].copy_from_slice(values);
-        return scores
-            .iter_mut()
-            .zip(leaves)
-            .for_each(|(score, leaf)| *score += padded[usize::from(*leaf)]);
+    let mut narrow = Vec::new();
+    for (tree, values) in trees {
+        match &leaves[tree] {
+            BinnedColumn::Narrow(leaves) if outputs == 1 => narrow.push((leaves, pad(values))),
+            leaves => {
+                let rows = scores.iter_mut().skip(tree % outputs).step_by(outputs).enumerate();
+                rows.for_each(|(row, score)| *score += values[usize::from(leaves.get(row))]);
+            }
+        }
     }
-    let rows = scores.iter_mut().skip(tree % outputs).step_by(outputs).enumerate();
-    rows.for_each(|(row, score)| *score += values[usize::from(leaves.get(row))]);
+    let (groups, rest) = narrow.as_chunks::<TREES_PER_PASS>();
+    groups.iter().for_each(|group| add_group(scores, group));
+    rest.as_chunks::<1>().0.iter().for_each(|tree| add_group(scores, tree));
+}
+
+#[inline(never)]
+fn add_group<const N: usize>(scores: &mut [i64], trees: &[(&Vec<u8>, [i64; 256]); N]) {
+    let leaves: [&[u8]; N] = core::array::from_fn(|at| &trees[at].0[..scores.len()]);
+    for (row, score) in scores.iter_mut().enumerate() {
+        let mut at = 0;
+        while at < N {
+            *score += trees[at].1[usize::from(leaves[at][row])];
+            at += 1;
+        }
+    }
 }

@@ -2,6 +2,8 @@
 
 mod sealed;
 
+use std::sync::{Arc, OnceLock};
+
 use quorate_protocols::model::{Boost, BoostTree, ModelState};
 use quorate_protocols::payload::{LOSS_BITS, SLOPE_BITS};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout, Splits};
@@ -20,6 +22,7 @@ use super::placed::{PlacedBlock, choose_held_out};
 use super::plan::{BlockProgress, NodeRequest, RoundPlan, list_values};
 use super::{SCORE_UNIT, leanings, trees};
 use crate::cores::{count_workers, fold_on_cores, on_all_cores, sum_on_cores};
+use crate::scratch::Scratch;
 
 /// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
 pub(super) const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;
@@ -181,17 +184,19 @@ impl Booster {
             return Ok(layout);
         }
         let held_out = core::mem::take(&mut self.held_out);
+        let file = rows.is_on_disk().then(|| Arc::new(Scratch::on_disk()));
         let blocks = rows.map(|block| {
             let (placed, held_out) = (PlacedBlock::new(spec, block)?, &held_out[block.number]);
             let both = BinnedBlock::new(&placed, boost, &layout.columns)?;
             let kept = |side: bool| held_out.iter().map(move |own| *own == side);
             let [training, validation] = if spec.held_out_permille == 0 {
-                [Some(both), None]
+                [Some(both.spill(file.as_ref())), None]
             } else if spec.is_sealed() {
+                let both = both.spill(file.as_ref());
                 // Both sides work on all rows, or the time of an upload would show how many are validation rows.
                 [false, true].map(|side| Some(both.mask(kept(side))))
             } else {
-                [false, true].map(|side| Some(both.select(kept(side))))
+                [false, true].map(|side| Some(both.select(kept(side)).spill(file.as_ref())))
             };
             let [training, validation] =
                 [training, validation].map(|own| own.filter(|own| own.rows() > 0));
@@ -213,17 +218,15 @@ impl Booster {
     ) -> Result<(), LearnError> {
         let new = trees.get(self.validated..).ok_or(LearnError::State)?;
         let layout = list_all_cells(spec, boost);
-        let new: Vec<_> = new
-            .iter()
-            .map(|tree| (Descent::new(tree, &layout.columns), list_values(tree)))
-            .collect();
-        on_all_cores(&mut self.validation, |block| {
-            for (tree, (descent, values)) in new.iter().enumerate() {
-                block.add_tree((tree, spec.outputs()), descent, values);
-            }
-        });
+        let descents = new.iter().map(|tree| Descent::new(tree, &layout.columns));
+        let descents = descents.enumerate().collect();
+        let new = Vec::from_iter(new.iter().map(list_values).enumerate());
+        let add_trees =
+            |block: &mut BinnedBlock| block.add_trees((&new, spec.outputs()), &descents);
         self.validated = trees.len();
-        Ok(())
+        on_all_cores(&mut self.validation, |block| block.with_columns(add_trees))
+            .into_iter()
+            .collect()
     }
 
     /// Returns the histograms of each request, which all cores count. `all` has the cells of all columns.
@@ -238,12 +241,18 @@ impl Booster {
         }
         let plan = RoundPlan::new((spec, boost), &all.columns, &self.progress, requests)?;
         let cells = || requests.iter().map(|own| own.count_histograms(spec) * own.count_cells());
+        let fault = OnceLock::new();
         let parts = fold_on_cores(
             self.training.iter_mut(),
             count_workers(W * cells().sum::<usize>()),
             || cells().map(|cells| vec![[0; W]; cells + SPARE_CELLS]).collect::<Vec<_>>(),
-            |sums, block| block.add_round(&plan, sums),
+            |sums, block| {
+                if let Err(error) = block.with_columns(|block| block.add_round(&plan, sums)) {
+                    _ = fault.set(error);
+                }
+            },
         );
+        fault.into_inner().map_or(Ok(()), Err)?;
         self.progress = plan.after;
         let merge = |mut all: Vec<Vec<[i64; W]>>, own: Vec<Vec<[i64; W]>>| {
             for (all, own) in all.iter_mut().zip(own) {

@@ -10,6 +10,9 @@ pub(super) const SPARE_CELLS: usize = 256;
 /// Parts of a block whose rows are sorted in turn, so that a run of rows in one node does not wait for one counter.
 const LANES: usize = 4;
 
+/// The cell of each row in one column, and where that column's cells lie in a histogram.
+pub(super) type ByteColumn<'a> = (&'a [u8], Range<usize>);
+
 /// Rows with their words, sorted by node. The cells of one node and four columns fit the first cache of a processor.
 pub(super) struct SortedRows<const W: usize> {
     rows: Vec<u16>,
@@ -75,19 +78,19 @@ impl<const W: usize> SortedRows<W> {
         }
     }
 
-    /// As [`Self::count`], for columns of bytes. Each comes with the start of its cells in a histogram.
+    /// As [`Self::count`], for columns of bytes.
     pub(super) fn count_bytes(
         &self,
-        columns: &[(&[u8], usize)],
+        columns: &[ByteColumn<'_>],
         (sums, cells): (&mut [[i64; W]], usize),
     ) {
         let sums = (Cell::from_mut(sums).as_slice_of_cells(), cells);
         for group in columns.chunks(4) {
-            match *group {
+            match group {
                 [a, b, c, d] => self.count_group([a, b, c, d], sums),
                 [a, b, c] => self.count_group([a, b, c], sums),
                 [a, b] => self.count_group([a, b], sums),
-                _ => self.count_group([group[0]], sums),
+                _ => self.count_group([&group[0]], sums),
             }
         }
     }
@@ -96,7 +99,7 @@ impl<const W: usize> SortedRows<W> {
     #[inline(never)]
     fn count_group<const N: usize>(
         &self,
-        group: [(&[u8], usize); N],
+        group: [&ByteColumn<'_>; N],
         (sums, cells): (&[Cell<[i64; W]>], usize),
     ) {
         // With equal lengths, one bounds check serves all columns.
@@ -104,7 +107,7 @@ impl<const W: usize> SortedRows<W> {
         let columns: [&[u8]; N] = core::array::from_fn(|at| &group[at].0[..len]);
         for (node, (rows, words)) in self.list_nodes().enumerate() {
             let sums: [&[_]; N] =
-                core::array::from_fn(|at| &sums[node * cells + group[at].1..][..SPARE_CELLS]);
+                core::array::from_fn(|at| &sums[node * cells + group[at].1.start..][..SPARE_CELLS]);
             for (&row, &words) in rows.iter().zip(words) {
                 // Without an iterator, because builds for tests would call one for every cell.
                 let mut at = 0;

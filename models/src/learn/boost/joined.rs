@@ -1,6 +1,8 @@
 //! Implements the counting of several columns as one. A sealed tree needs only the sums between its few candidates, so one byte
 //! can tell where a row lies in two or more columns.
 
+use core::ops::Range;
+
 use quorate_protocols::sealed::Candidate;
 use quorate_protocols::workload::{ColumnCells, HistogramLayout};
 
@@ -10,7 +12,7 @@ use super::histogram::add;
 /// Columns whose ranges of cells have at most 256 combinations.
 pub(super) struct JoinedColumns {
     /// The position of the first combination in a histogram.
-    pub(super) start: usize,
+    start: usize,
     /// Each column, with the first cell of each of its ranges.
     parts: Vec<(ColumnCells, Vec<u8>)>,
 }
@@ -46,6 +48,11 @@ impl JoinedColumns {
 
     fn count_cells(&self) -> usize {
         self.parts.iter().map(|(_, firsts)| firsts.len()).product()
+    }
+
+    /// Returns where the combinations lie in a histogram.
+    pub(super) fn locate(&self) -> Range<usize> {
+        self.start..self.start + self.count_cells()
     }
 
     /// Returns the combination of each of so many rows.

@@ -14,6 +14,7 @@ mod portable;
 mod scoring;
 mod shapley;
 mod slopes;
+mod unsorted;
 mod xgboost;
 
 use core::hint::select_unpredictable;
@@ -71,6 +72,34 @@ fn place(spec: &BoostSpec, u: f64) -> u32 {
 fn find_bin(cuts: &[u32], place: u32, (missing, bins): (u32, u32)) -> u32 {
     let bin = u32::try_from(cuts.partition_point(|cut| *cut <= place));
     select_unpredictable(place == missing, bins, bin.unwrap_or(0))
+}
+
+/// As [`find_bin`], for a column. The search in an array of constant length has no loop.
+fn find_bins(cuts: &[u32], places: &[u32], missing: (u32, u32)) -> Vec<u32> {
+    #[inline(never)]
+    fn search<const N: usize>(
+        cuts: &[u32],
+        places: &[u32],
+        (missing, bins): (u32, u32),
+    ) -> Vec<u32> {
+        let mut padded = [u32::MAX; N];
+        padded[1..=cuts.len()].copy_from_slice(cuts);
+        let find = |place: &u32| {
+            let (mut bin, mut step) = (0, N / 2);
+            while step > 0 {
+                bin = select_unpredictable(padded[(bin | step) % N] <= *place, bin | step, bin);
+                step /= 2;
+            }
+            select_unpredictable(*place == missing, bins, u32::try_from(bin).unwrap_or(0))
+        };
+        places.iter().map(find).collect()
+    }
+    match cuts.len() {
+        0..64 => search::<64>(cuts, places, missing),
+        64..256 => search::<256>(cuts, places, missing),
+        256..1024 => search::<1024>(cuts, places, missing),
+        _ => places.iter().map(|place| find_bin(cuts, *place, missing)).collect(),
+    }
 }
 
 /// Returns the [`places`] of each row.

@@ -14,7 +14,7 @@ use super::super::roles::{
     find_date_column, find_newest, keep_role_columns, list_dates, read_roles,
 };
 use super::slopes::draw;
-use super::{ValueSource, list_sources, missing_place, place, places, rows_of};
+use super::{ValueSource, find_bins, list_sources, missing_place, place, places, rows_of};
 
 /// A block of rows, which gives the [`places`] of its values one column at a time.
 pub(super) struct PlacedBlock<'a> {
@@ -51,7 +51,14 @@ impl<'a> PlacedBlock<'a> {
                 rows.map(|(u, mark)| select_unpredictable(mark == 0, f64::NAN, u)).collect()
             }
         };
-        Ok(numbers.iter().map(|u| place(self.spec, *u)).collect())
+        if self.spec.edition == 1 {
+            return Ok(numbers.iter().map(|u| place(self.spec, *u)).collect());
+        }
+        let (mut places, missing) = (Buckets::place_all(&numbers), missing_place(self.spec));
+        for (place, u) in places.iter_mut().zip(numbers) {
+            *place = select_unpredictable(u.is_nan(), missing, *place);
+        }
+        Ok(places)
     }
 
     /// Returns what the block adds to the row count. Beside the plain count of sealed trees, the weighted one would reveal the exact
@@ -96,11 +103,10 @@ impl<'a> PlacedBlock<'a> {
         let classes = self.spec.sketched_classes();
         self.visit_numbers(held_out, |number, places, labels| {
             let Some(cuts) = boost.cuts.get(number) else { return };
-            for (place, (label, weight)) in places.iter().zip(labels) {
+            let found = find_bins(cuts, places, (missing, 0));
+            for ((place, cell), (label, weight)) in places.iter().zip(found).zip(labels) {
                 let part = number * classes + find_class(*label, classes);
-                if let Some(cell) =
-                    cells.get_mut(part * width + cuts.partition_point(|cut| cut <= place))
-                {
+                if let Some(cell) = cells.get_mut(part * width + cell as usize) {
                     *cell += weight * i64::from(*place != missing);
                 }
             }

@@ -38,16 +38,19 @@ impl NodeRequest {
     }
 }
 
+/// The number of a tree, and the value of each node.
+pub(super) type TreeValues = (usize, Vec<i64>);
+
 /// One step of a [`RoundPlan`]. Trees have their numbers among those of all outputs, and bundles that of their first iteration.
 pub(super) enum PlanStep<'a> {
     /// Sets all scores to this value.
     Reset(i64),
-    /// Adds a complete tree to the scores, given the value of each node.
-    Complete(usize, Vec<i64>),
+    /// Adds complete trees to the scores.
+    Complete(Vec<TreeValues>),
     /// Copies the scores to the provisional ones.
     Begin,
-    /// Adds a growing tree to the provisional scores.
-    Reach(usize, Vec<i64>),
+    /// Adds growing trees to the provisional scores.
+    Reach(Vec<TreeValues>),
     /// Gives a bundle the slopes at the provisional scores, which it uses from `level` on.
     Renew { bundle: u32, level: u32 },
     /// Counts the request with this number, given each leaf's place among its nodes, or after them.
@@ -113,9 +116,8 @@ impl<'a> RoundPlan<'a> {
                 steps.push(PlanStep::Reset(boost.base));
                 trained = 0;
             }
-            steps.extend(
-                (trained..complete).map(|tree| PlanStep::Complete(tree, list_values(&trees[tree]))),
-            );
+            let values = (trained..complete).map(|tree| (tree, list_values(&trees[tree])));
+            steps.push(PlanStep::Complete(values.collect()));
             steps.push(PlanStep::Begin);
             let mut reached = complete;
             for &(_, bundle) in bundles {
@@ -124,10 +126,10 @@ impl<'a> RoundPlan<'a> {
                 let end =
                     if level == 0 { bundle } else { growing.end.min(bundle + spec.bundle_size()) };
                 let end = end as usize * outputs;
-                for (tree, own) in trees.iter().enumerate().take(end).skip(reached) {
-                    let values = cut(tree, round).into_iter().map(|node| own.nodes[node].leaf);
-                    steps.push(PlanStep::Reach(tree, values.collect()));
-                }
+                let values = trees.iter().enumerate().take(end).skip(reached).map(|(tree, own)| {
+                    (tree, cut(tree, round).into_iter().map(|node| own.nodes[node].leaf).collect())
+                });
+                steps.push(PlanStep::Reach(values.collect()));
                 reached = end;
                 steps.push(PlanStep::Renew { bundle, level });
             }
@@ -145,15 +147,19 @@ impl<'a> RoundPlan<'a> {
             steps.push(PlanStep::Count { number, request, iteration, places });
         }
         let first = steps.iter().filter_map(|step| match step {
-            PlanStep::Complete(tree, _) | PlanStep::Reach(tree, _) => Some(*tree),
+            PlanStep::Complete(own) | PlanStep::Reach(own) => own.first().map(|(tree, _)| *tree),
             PlanStep::Count { request, .. } => Some(request.tree),
             _ => None,
         });
         let used = first.min().unwrap_or(trees.len())..trees.len();
         let descents = used.map(|tree| (tree, Descent::new(&trees[tree], columns))).collect();
         let next = boost.round + 1;
+        // The slopes of a bundle serve only two rounds. Those of one output are quickly computed again, and would triple the memory.
+        let are_kept = !spec.is_bundled() || outputs > 1;
         slopes.retain(|bundle, round| {
-            *bundle >= spec.growing(next).start && spec.slopes_round(*bundle, next) == *round
+            are_kept
+                && *bundle >= spec.growing(next).start
+                && spec.slopes_round(*bundle, next) == *round
         });
         Ok(Self { spec, columns, descents, steps, after: BlockProgress { trained, slopes } })
     }

@@ -65,6 +65,8 @@ fn fill_with_simd<'a, S: pulp::Simd>(
 ) {
     let rows = slopes.iter_mut().zip(scores.iter().zip(labels));
     if rule.bits == 0 {
+        // With a constant, the loop has no branch.
+        let rule = Rounding { bits: 0, ..*rule };
         for (slopes, (score, label)) in rows {
             *slopes = rule.round(derive_binary(*score, *label, weights), 0);
         }
@@ -138,15 +140,19 @@ impl Rounding {
     #[expect(clippy::cast_possible_truncation, reason = "derivatives are at most 1")]
     fn round(&self, slopes: [f64; 2], key: u64) -> RowSlopes {
         let scaled = [slopes[0] * self.unit, slopes[1] * self.unit];
+        // A cast would saturate, which has no vector instruction.
+        let nearest = |slope: f64| ((slope + WHOLE).to_bits() as u32).cast_signed();
         if self.bits == 0 {
-            let nearest = |slope: f64| ((slope + WHOLE).to_bits() as u32).cast_signed();
             return [nearest(scaled[0]), nearest(scaled[1])];
         }
         let drawn = mixed(key ^ self.tree);
         let lot = |bits: u64| f64::from(bits as u32) / (1u64 << 32) as f64;
-        // Above 0 a cast rounds down, without a call for every row.
+        // This offset costs low bits, as it does at released parties.
         let above = f64::from(1 << SLOPE_BITS);
-        let down = |sum: f64| (sum + above) as i32 - (1 << SLOPE_BITS);
+        let down = |sum: f64| {
+            let whole = nearest(sum + above);
+            whole - i32::from(f64::from(whole) > sum + above) - (1 << SLOPE_BITS)
+        };
         [down(scaled[0] + lot(drawn >> 32)), down(scaled[1] + lot(drawn))]
     }
 }

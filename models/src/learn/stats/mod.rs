@@ -117,7 +117,7 @@ pub struct GroupStats {
 }
 
 impl NumberStats {
-    /// The value below which a share of the rows lies.
+    /// The value below which a share of the rows lies. `None` for a share outside 0 to 1.
     #[must_use]
     pub fn quantile(&self, share: f64) -> Option<f64> {
         let wanted = share * self.rows.saturating_sub(1) as f64;
@@ -126,7 +126,10 @@ impl NumberStats {
             below += *rows as f64;
             below > wanted
         });
-        found.or(self.histogram.last()).map(|(value, _)| *value)
+        found
+            .or(self.histogram.last())
+            .map(|(value, _)| *value)
+            .filter(|_| (0.0..=1.0).contains(&share))
     }
 }
 

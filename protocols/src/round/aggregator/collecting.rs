@@ -14,7 +14,8 @@ use crate::machine::{AuditEvent, Context, Output, Peer};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
 use crate::round::messages::{AbortCertificate, Freeze, Join, RoundFields, RoundOpen};
-use crate::round::salt::{JoinOffer, salt_model};
+use crate::round::offers::JoinOffer;
+use crate::round::salt::salt_model;
 use crate::round::{check_header, model_field};
 use crate::wire::message::Message;
 use crate::wire::submission::{Receipt, SubmitHeader};
@@ -36,7 +37,7 @@ impl AggregatorJob {
         join.check(&self.charter.manifest)?;
         self.check_named(&entry.party)?;
         self.check_not_excluded(&entry.party)?;
-        self.salting.note_party(&entry.party, offer);
+        self.offers.note_party(&entry.party, offer);
         match self.parties.get(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
                 return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
@@ -199,8 +200,8 @@ impl AggregatorJob {
             return outputs;
         }
         // Key holders check the model too, whether or not they are invited.
-        let salt = self.salting.salt_for(self.parties.keys());
-        let tag_key = self.salting.tag_key_for(roster.iter().map(|entry| &entry.party));
+        let salt = self.offers.salt_for(self.parties.keys());
+        let tag_key = self.offers.tag_key_for(roster.iter().map(|entry| &entry.party));
         let tag_key = tag_key.filter(|_| self.charter.manifest.allows_tags());
         let fields = RoundFields {
             manifest: self.charter.hash,

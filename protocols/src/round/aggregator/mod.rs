@@ -29,7 +29,7 @@ mod status;
 use inviting::Paces;
 
 #[doc(hidden)]
-pub use super::salt::JoinOffer;
+pub use super::offers::JoinOffer;
 pub use crate::job::Outcome;
 pub use status::{Holding, RoundStatus};
 
@@ -45,7 +45,7 @@ use super::messages::{
     AbortCertificate, AbortRequest, Freeze, FuncKey, Join, Partial, PrepareVote, ResultRecord,
     RoundFields, RoundOpen,
 };
-use super::salt::{MODEL_SALT, Salting};
+use super::offers::{JOIN_OFFERS, JoinOffers};
 use crate::aggregator::{ApprovedManifest, Departures};
 use crate::job::{Approval, Manifest, RosterEntry};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
@@ -260,14 +260,14 @@ pub struct AggregatorJob {
     #[serde(skip)]
     paces: Paces,
     #[serde(skip)]
-    salting: Salting,
+    offers: JoinOffers,
 }
 
 impl Stored for AggregatorJob {
     const SINCE_1: usize = 12;
     const SINCE_3: usize = 7;
     const SINCE_5: usize = 3;
-    const LOADED_RECORD: Option<&'static str> = Some(MODEL_SALT);
+    const LOADED_RECORD: Option<&'static str> = Some(JOIN_OFFERS);
 
     fn has_extensions(&self) -> bool {
         let headers = self.attempt().into_iter().flat_map(|attempt| attempt.headers.values());
@@ -278,7 +278,7 @@ impl Stored for AggregatorJob {
         let models = core::mem::take(&mut self.opened_models).into_iter();
         let mut records: Vec<Record> =
             models.map(|(purpose, model)| Record::opened_model(purpose, &model)).collect();
-        records.extend(self.salting.archive());
+        records.extend(self.offers.archive());
         // The newest stays: the next label names it.
         let old = self.results.len().saturating_sub(1);
         records.extend(self.results.drain(..old).map(|result| Record::result(&result)));
@@ -289,7 +289,7 @@ impl Stored for AggregatorJob {
 
     fn recall(&mut self, record: &Record) {
         self.opened_models.extend(record.as_opened_model());
-        self.salting.recall(record);
+        self.offers.recall(record);
     }
 
     fn describe_step(&self, step: LoggedStep) -> Option<LoggedStep> {
@@ -339,7 +339,7 @@ impl AggregatorJob {
             masking: Masking::default(),
             companionship: Companionship::default(),
             paces: Paces::default(),
-            salting: Salting::default(),
+            offers: JoinOffers::default(),
         };
         outputs.extend(job.requests());
         Ok((job, outputs))

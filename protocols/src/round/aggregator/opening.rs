@@ -203,7 +203,7 @@ impl AggregatorJob {
         let members = record.members.len();
         let record = Signed::sign(record, cx.identity);
         if fields.round == 0 {
-            self.salting.note_first_result(record.signed());
+            self.offers.note_first_result(record.signed());
         }
         self.results.push(record);
         self.state = opened.state;

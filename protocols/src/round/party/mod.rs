@@ -401,12 +401,12 @@ impl PartyJob {
         }
     }
 
-    /// Returns the label of the attempt that this party takes part in, if that is tagged.
+    /// Returns the hash of the last result and the label of this party's attempt, if that is tagged.
     #[doc(hidden)]
     #[must_use]
-    pub fn tagged_label(&self) -> Option<Label> {
+    pub fn tagged_attempt(&self) -> Option<(Hash, Label)> {
         let tagged = self.attempt().filter(|task| self.manifest.is_tagged(&task.open.fields));
-        tagged.map(|task| task.label)
+        tagged.map(|task| (self.head, task.label))
     }
 
     /// Checks that the next result may come without a tag (P16).
@@ -415,8 +415,8 @@ impl PartyJob {
     /// [`Code::CheckSlot`] if this party is in a tagged attempt, and the result is of that attempt or names this party.
     #[doc(hidden)]
     pub fn check_untagged(&self, record: &ResultRecord) -> Result<(), Rejection> {
-        let is_own = |label| label == record.label || record.members.contains(&self.me.party);
-        if holds(Check::SumTag, !self.tagged_label().is_some_and(is_own)) {
+        let is_own = |(_, label)| label == record.label || record.members.contains(&self.me.party);
+        if holds(Check::SumTag, !self.tagged_attempt().is_some_and(is_own)) {
             return Ok(());
         }
         Err(reject_untagged(record.round))

@@ -5,7 +5,8 @@ use quorate_crypto::merkle::Hash;
 use super::world::{AGGREGATOR, FIRST, LoggedWorld, SECOND, audit, bank, cosigner_key, keys};
 use crate::tlog::entry::{EntryBody, StepKind};
 use crate::tlog::internal::{
-    cosign_for_job, format_confirmation, format_during, format_reused, select_log_keys,
+    cosign_for_job, format_confirmation, format_during, format_reused, format_totals,
+    select_log_keys,
 };
 use crate::tlog::note::{LogCheckpoint, NoteKey, has_gap};
 use crate::tlog::policy::ConfirmedJob;
@@ -207,6 +208,31 @@ fn a_job_without_the_aggregators_log_rests_on_releases_and_confirmations() {
     let release = EntryBody::Step(job.world.describe(StepKind::Release, &set));
     job.world.logs[FIRST].add(Some(Hash([7; 32])), "key.released", release);
     assert_eq!([judge(&job, ""), judge(&job, &format_reused(&set))], ["incomplete", "proved"]);
+}
+
+#[test]
+fn banks_with_different_sums_contradict_an_aggregator_without_a_log() {
+    let mut job = WatchedJob::run(|_| ());
+    job.is_logged = false;
+    let result = job.world.results[0].clone();
+    let line = |number, sum, is_verified| {
+        let mut result = result.clone();
+        result.sum.root = Hash([sum; 32]);
+        format_totals(&bank(number).party, Signed::sign(result, &keys(1)).signed(), is_verified)
+            .unwrap()
+    };
+    let judge = |job: &WatchedJob, lines: &[String]| {
+        let policy = (job.format_policy() + lines.concat().as_str()).parse().unwrap();
+        let audit = audit(&job.world.export(), &policy, &result.manifest.to_string());
+        (audit.name_verdict(None), audit.verified_by.len())
+    };
+    assert_eq!(judge(&job, &[line(10, 0, true), line(11, 0, false)]), ("proved", 1));
+    assert_eq!(judge(&job, &[line(10, 0, false), line(11, 1, false)]), ("contradiction", 0));
+    // The bank with the other sum has left, and the job went on.
+    job.world.run(1, &ALL);
+    job.finish();
+    assert_eq!(judge(&job, &[]), ("proved", 0));
+    assert_eq!(judge(&job, &[line(11, 1, true)]), ("contradiction", 0));
 }
 
 #[test]

@@ -133,6 +133,40 @@ impl<'a> JobAudit<'a> {
         confirmed
     }
 
+    /// Checks that the banks accepted the same sums, which authorities do not log, and notes the banks that verified them.
+    pub(super) fn check_totals(
+        &self,
+        sets: &ReleasedSets,
+        confirmed: &[&ConfirmedJob],
+        report: &mut LogAudit,
+    ) {
+        let (name, mut first) = (&self.name, BTreeMap::new());
+        for own in self.policy.totals.iter().filter(|own| own.job == self.job) {
+            let (party, round, next) = (&own.party, own.round, own.round.saturating_add(1));
+            let other = *first.entry(round).or_insert(own);
+            report.require(E9, other.result == own.result, || {
+                format!(
+                    "{name}: {} and {party} accepted different sums by round {round}",
+                    other.party
+                )
+            });
+            // A bank that got another sum cannot enter the next round, whose valid set names the result that the others got.
+            let later = sets.values().filter(|set| set.round == next && set.members.is_some());
+            let mut opens = later
+                .filter_map(|set| self.find_set(set.set.into())?.peek().ok()?.open.peek().ok());
+            report.require(E9, opens.all(|open| open.fields.previous_result == own.result), || {
+                format!(
+                    "{name}: {party} accepted other sums than those that round {next} continues"
+                )
+            });
+            if own.is_verified
+                && confirmed.iter().any(|job| job.party == *party && job.rounds == next)
+            {
+                report.verified_by.entry(self.job.into()).or_default().insert(party.clone());
+            }
+        }
+    }
+
     /// Returns whether a model file holds the model that a bank computed from the job's last result.
     pub(super) fn check_model(
         &self,

@@ -135,10 +135,24 @@ impl<'a> JobAudit<'a> {
             has_joined || pinned.is_ok_and(|keys| keys.contains(&manifest.aggregator)),
             || format!("{name}: the policy does not pin the aggregator's key in the manifest"),
         );
+        let has_run = has_joined
+            || policy.jobs.iter().any(|own| own.job == job)
+            || audit
+                .list_logs()
+                .flat_map(|(_, entries)| &entries.steps)
+                .any(|(_, step)| step.kind != StepKind::Tombstone);
         for authority in &manifest.authorities {
             let mut valid = approvals.iter().filter_map(|own| own.verify(&authority.verify).ok());
             let has_approved =
                 valid.any(|own| own.manifest == job && own.authority == authority.name);
+            let has_declined = logs.iter().any(|log| {
+                let approval = log.jobs.get(&job).and_then(|entries| entries.approval);
+                !log.is_aggregator() && log.service == authority.name && approval.is_none()
+            });
+            // No evidence is missing for a job that was rejected, or cancelled before its approval.
+            if has_declined && !has_approved && !has_run {
+                continue;
+            }
             report.want(E4, has_approved, || {
                 format!("{name}: the exports contain no valid approval of {}", authority.name)
             });
@@ -282,6 +296,7 @@ impl<'a> JobAudit<'a> {
             members.extend(earlier.map(|earlier| (*round, earlier)));
         }
         confirmed.extend(self.check_confirmations(&members, report));
+        self.check_totals(&sets, &confirmed, report);
         let has_model =
             model.map(|model| self.check_model(model, (confirmed.as_slice(), &members), report));
         let spent = noise.zip(charged).map(|(noise, rounds)| {
@@ -515,10 +530,14 @@ impl<'a> JobAudit<'a> {
 
     /// Returns the members of a set that another job released.
     pub(super) fn read_reused(&self, hash: Hash) -> Option<Vec<Name>> {
+        let set = self.find_set(hash)?.peek().ok()?;
+        set.members.iter().map(|header| header.peek().ok().map(|header| header.party)).collect()
+    }
+
+    pub(super) fn find_set(&self, hash: Hash) -> Option<Signed<Freeze>> {
         let files = self.evidence.list_copies(&format!("sets/{hash}")).into_iter();
         let mut sets = files.filter_map(|(_, bytes)| decode::<Signed<Freeze>>(bytes).ok());
-        let set = sets.find(|set| set.hash() == hash)?.peek().ok()?;
-        set.members.iter().map(|header| header.peek().ok().map(|header| header.party)).collect()
+        sets.find(|set| set.hash() == hash)
     }
 
     /// Matches the aggregator's results with the released sets. Returns the rounds that reuse a sum, each with its set.
@@ -561,7 +580,13 @@ impl<'a> JobAudit<'a> {
         }
         let has_aggregator = self.list_logs().any(|(log, _)| log.is_aggregator());
         report.want(E8, has_aggregator || self.is_unlogged || sets.is_empty(), || {
-            format!("{name}: neither a log of the aggregator nor a policy has the results; add the policy of a bank that finished this job with --seen")
+            let remedy = match self.policy.jobs.iter().any(|own| own.job == self.job) {
+                true => "add the aggregator's export, from before any restore or move",
+                false => "add the policy of a bank that finished this job with --seen",
+            };
+            format!(
+                "{name}: neither a log of the aggregator nor a policy has the results; {remedy}"
+            )
         });
         reused
     }

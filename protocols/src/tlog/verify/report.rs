@@ -138,11 +138,13 @@ pub struct LogAudit {
     pub report: LogReport,
     /// The details of those findings.
     damaged: BTreeSet<String>,
+    /// The confirming parties that verified all totals that they used, by job. [`JobSummary`] can gain no field.
+    pub verified_by: BTreeMap<Hex32, BTreeSet<Name>>,
 }
 
 impl From<LogReport> for LogAudit {
     fn from(report: LogReport) -> Self {
-        Self { report, damaged: BTreeSet::new() }
+        Self { report, ..Self::default() }
     }
 }
 

@@ -61,7 +61,8 @@ impl Forest {
     fn rest(&self) -> Self {
         let Boost { round, cuts, base, trees, open, parents: _, best } = &self.boost;
         let trees = trees.get(self.sealed as usize..).unwrap_or_default().to_vec();
-        let (cuts, open, parents) = (cuts.clone(), open.clone(), Vec::new());
+        let (cuts, open, parents) =
+            (cuts.clone(), open.clone(), Vec::from_iter(self.boost.find_unit()));
         let boost = Boost { round: *round, cuts, base: *base, trees, open, parents, best: *best };
         Self { boost, ..*self }
     }
@@ -174,7 +175,7 @@ impl ModelState {
             Progress::Forest(forest) => {
                 let is_checkpoint =
                     forest.is_staggered() && forest.boost.round.is_multiple_of(CHECKPOINT_ROUNDS);
-                !forest.boost.parents.is_empty() && !is_checkpoint
+                forest.boost.parents.len() > 1 && !is_checkpoint
             }
             _ => false,
         }

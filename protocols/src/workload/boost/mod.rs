@@ -8,6 +8,7 @@ mod forest;
 mod layout;
 mod monotone;
 pub(crate) mod noisy_bins;
+pub(crate) mod precision;
 mod schedule;
 pub(crate) mod sealed;
 mod splits;
@@ -148,7 +149,7 @@ pub struct BoostSpec {
     /// The best trees are kept. With 0, there is no early stopping. Default: `0`. Limits: requires `validation_fraction`.
     #[serde(default)]
     pub patience: u32,
-    /// Maximum number of rows of one party. Default: `1048576`; for exact trees with `format = 2` and no noise, 2^32 for all
+    /// Maximum number of rows of one party. Default: `1048576`; with `format = 2` and no noise, 2^32 for all
     /// parties together. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
@@ -169,7 +170,7 @@ pub struct BoostSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub class_weights: Vec<f64>,
     /// Fractional bits of a gradient and a second derivative that share one word, which halves the upload. With 0, each
-    /// has its own word. For sealed trees, the low bits that a party drops from its sums. The aggregator ignores a job file's value. Default: set by the aggregator, from the schema, `max_parties` and `max_rows`.
+    /// has its own word. For sealed trees, the most low bits that a party drops from its sums. The aggregator ignores a job file's value. Default: set by the aggregator, from the schema, `max_parties` and `max_rows`.
     #[serde(default)]
     pub pair_bits: u8,
 }
@@ -433,7 +434,7 @@ impl BoostSpec {
     /// rows must repeat, each number therefore gets its own word. [Few bins](Self::with_precision_for) have the same effect later.
     pub(super) fn with_room(self, terms: &JobTerms) -> Self {
         if self.is_sealed() {
-            return Self { pair_bits: self.count_dropped_bits(terms.parties), ..self };
+            return Self { pair_bits: self.count_most_dropped_bits(terms.parties), ..self };
         }
         let rows = u64::from(terms.parties).saturating_mul(self.max_rows);
         let has_few_cells = self.widths().fold(1, u64::saturating_mul) < rows;

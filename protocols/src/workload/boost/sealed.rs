@@ -13,9 +13,8 @@ use super::candidates::{Candidate, draw_candidates};
 use super::monotone::{Constraints, to_value};
 use super::splits::{LEAST_ROWS, round_leaf};
 use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep};
-use super::{ModelError, Splits, Workload, WorkloadError, noisy_bins, real, within};
-use crate::job::MAX_PARTIES;
-use crate::payload::{PayloadKind, SLOPE_BITS};
+use super::{ModelError, Splits, Workload, WorkloadError, default_rows, noisy_bins, real, within};
+use crate::payload::{OpenedSum, PayloadKind, SLOPE_BITS};
 use crate::wire::encode;
 use crate::workload::ModelState;
 
@@ -27,8 +26,6 @@ const MOST_ROWS: u64 = 1 << 32;
 const MOST_WORDS: u64 = 1 << 24;
 /// The most leaves of each output with which trees count as sealed for a party.
 const MOST_LEAVES: u64 = 1 << 14;
-/// Bits of the largest sum. The product of two sums then fits a word.
-const SUM_BITS: u32 = 30;
 
 /// The settings outside `[boost]` that decide whether trees can be sealed.
 #[derive(Clone, Copy, Debug)]
@@ -49,7 +46,7 @@ impl SealingTerms {
     /// Returns a remedy for everything that keeps these `trees` from being sealed.
     #[must_use]
     pub fn list_remedies(&self, trees: &BoostSpec) -> Vec<String> {
-        let most_rows = MOST_ROWS / trees.schema.weigh_rows(self.parties.into()).max(1);
+        let most_rows = trees.count_most_rows(self.parties);
         let rows_remedy = format!("lower max_rows to {most_rows}");
         let obstacles = [
             (
@@ -113,7 +110,7 @@ impl ModelState {
     pub fn name_sealed_model(&self, workload: &Workload) -> Option<Hash> {
         let (spec, boost) = (workload.find_sealed(0)?.0, self.boost()?);
         let model = (&spec.schema, &spec.real, &boost.cuts, boost.base, boost.chosen(spec));
-        Some(hash_parts("quorate/sealed-model/1", &[&encode(&model)]))
+        Some(hash_parts("quorate/sealed-model/1", &[&encode(&(model, boost.find_unit()))]))
     }
 }
 
@@ -169,18 +166,19 @@ impl BoostSpec {
         Self { trees, depth, learning_rate, l2, gamma, min_rows, column_share, bins, ..self }
     }
 
-    /// Returns the number of low bits that so many parties must drop from their sums.
-    pub(crate) fn count_dropped_bits(&self, parties: u32) -> u8 {
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "a cast saturates"
-        )]
-        let penalty = (2.0 * self.l2).ceil() as u64;
-        let rows = self.schema.weigh_rows(self.max_rows);
-        let largest = u64::from(parties).saturating_mul(rows).saturating_add(penalty);
-        let bits = u64::BITS - largest.saturating_sub(1).leading_zeros();
-        u8::try_from((bits + SLOPE_BITS).saturating_sub(SUM_BITS)).unwrap_or(u8::MAX)
+    /// Returns the largest `max_rows` of sealed trees with so many parties. No real table reaches it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_most_rows(&self, parties: u32) -> u64 {
+        MOST_ROWS / self.schema.weigh_rows(parties.into()).max(1)
+    }
+
+    /// Returns the trees of a continued training, whose `max_rows` may be too high for more parties. It never falls below the usual limit.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn share_rows(self, parties: u32) -> Self {
+        let most = if self.is_sealed() { self.count_most_rows(parties) } else { u64::MAX };
+        Self { max_rows: self.max_rows.min(most.max(default_rows())), ..self }
     }
 
     pub(super) fn check_sealed(&self) -> Result<(), WorkloadError> {
@@ -202,7 +200,7 @@ impl BoostSpec {
 
     /// Returns why so many parties cannot train these sealed trees, if they cannot.
     pub(crate) fn find_sealed_fault(&self, parties: u32) -> Option<String> {
-        let bits = self.count_dropped_bits(parties);
+        let bits = self.count_most_dropped_bits(parties);
         (self.pair_bits != bits).then(|| {
             format!("pair_bits is {}, but these sealed trees require {bits}", self.pair_bits)
         })
@@ -246,21 +244,13 @@ impl BoostSpec {
     })
     }
 
-    /// Returns the rule by which the servers choose splits.
+    /// Returns the rule by which the servers choose splits, if parties drop so many bits from their sums.
     #[doc(hidden)]
     #[must_use]
-    pub fn split_rule(&self) -> SplitRule {
-        let unit = libm::exp2(f64::from(SLOPE_BITS) - f64::from(self.pair_bits));
+    pub fn split_rule(&self, dropped_bits: u8) -> SplitRule {
+        let unit = libm::exp2(f64::from(SLOPE_BITS) - f64::from(dropped_bits));
         #[expect(clippy::cast_possible_truncation, reason = "bounded by `check`")]
         let fixed = |value: f64| (value * unit).round() as i64;
-        // The unit leaves room for no more parties than these.
-        let parties = (1u64 << (SUM_BITS - SLOPE_BITS + u32::from(self.pair_bits)))
-            / self.schema.weigh_rows(self.max_rows).max(1);
-        let parties = if self.pair_bits == 0 {
-            MAX_PARTIES.into()
-        } else {
-            parties.clamp(1, MAX_PARTIES.into())
-        };
         // The gradients of a number are small if its range is much wider than its spread.
         let (value_bits, value_octaves) = if self.real.is_some() { (6, 16) } else { (5, 6) };
         SplitRule {
@@ -268,7 +258,7 @@ impl BoostSpec {
             least_weight: fixed(LEAST_ROWS * self.most_curvature()),
             log_gamma: log_steps(self.gamma / self.score_unit().powi(2) * unit).clamp(-2047, 2047),
             min_rows: self.min_rows,
-            row_bits: (parties * u64::from(self.min_rows)).max(1).ilog2() + 2,
+            row_bits: (self.bound_parties() * u64::from(self.min_rows)).max(1).ilog2() + 2,
             value_bits,
             value_octaves,
             has_directions: self.is_monotone(),
@@ -320,7 +310,8 @@ impl BoostSpec {
     /// the bundles, so that all comparisons together tell little more than the first ones, where a wrong stop would cost most.
     pub(crate) fn find_loss_variance(&self, first: u32, round: u32) -> Option<f64> {
         let trees = self.growing(round).start.saturating_sub(self.growing(first).start);
-        let clip = LOSS_CLIP * libm::exp2(f64::from(SLOPE_BITS) - f64::from(self.pair_bits));
+        let bits = self.count_least_dropped_bits();
+        let clip = LOSS_CLIP * libm::exp2(f64::from(SLOPE_BITS) - f64::from(bits));
         let variance = clip.max(1.0).powi(2) * f64::from(trees / self.bundle_size() + 3);
         self.compares_loss_in(round).then_some(variance)
     }
@@ -398,7 +389,8 @@ impl Boost {
 
     /// Returns the result of a search, computed in the clear from the sum of all uploads and without noise.
     fn reveal(&self, spec: &BoostSpec, sum: &[i64]) -> Vec<i64> {
-        let (rule, width) = (spec.split_rule(), count_node_words(spec.count_candidates()));
+        let rule = spec.split_rule(self.count_dropped_bits(spec));
+        let width = count_node_words(spec.count_candidates());
         let size = |words: u64| usize::try_from(words).unwrap_or(0);
         let (nodes, open) =
             sum.split_at(sum.len().saturating_sub(size(spec.count_open(self.round))));
@@ -410,25 +402,36 @@ impl Boost {
         [words.as_slice(), open].concat()
     }
 
-    /// Returns the next state of sealed trees. `body` is a result, or for a reference the whole sum.
-    pub(super) fn grow_sealed(&self, spec: &BoostSpec, body: &[i64]) -> Result<Self, ModelError> {
+    /// Returns the next state of sealed trees. `sum` is a result, or for a reference the whole sum.
+    pub(super) fn grow_sealed(
+        &self,
+        spec: &BoostSpec,
+        sum: &OpenedSum,
+    ) -> Result<Self, ModelError> {
+        let (rows, body) = (sum.rows, sum.body.as_slice());
         let (nodes, open) = (spec.count_searched_nodes(self.round), spec.count_open(self.round));
         let got = body.len() as u64;
         if nodes > 0 && got == spec.count_histogram_words(self.round) + open {
-            return self.grow_sealed(spec, &self.reveal(spec, body));
+            return self.grow_sealed(spec, &OpenedSum { rows, body: self.reveal(spec, body) });
         } else if got != nodes + open {
             return Err(ModelError::Length { expected: nodes + open, got });
         }
         let mut next = Self { round: self.round.saturating_add(1), ..self.clone() };
+        if rows > 0 {
+            next.fit_unit(spec, rows);
+        }
         if let BoostStep::Sketch | BoostStep::Cells = spec.step(self.round).0 {
             noisy_bins::refine(spec, &mut next, body);
         } else if self.counts_table(spec) {
             // A state that comes back ends the job.
             return Ok(if next.round < spec.rounds() { self.clone() } else { next });
         } else {
-            let (rule, candidates) = (spec.split_rule(), spec.count_candidates());
-            let mut decisions =
-                body.iter().map(|word| rule.read_decision(candidates, word.cast_unsigned()));
+            let bits = self.count_dropped_bits(spec);
+            let (rule, candidates) = (spec.split_rule(bits), spec.count_candidates());
+            // A job without sketches searches its first roots before it knows its rows. If their sums may have overflowed, they stay empty.
+            let is_sound = next.count_dropped_bits(spec) <= bits;
+            let words = body.iter().map(|word| if is_sound { word.cast_unsigned() } else { 0 });
+            let mut decisions = words.map(|word| rule.read_decision(candidates, word));
             if spec.compares_loss_in(self.round) {
                 let has_fallen = decisions.next().is_some_and(|change| change.values[0] > 0.0);
                 if !next.judge_sealed(spec, self.grown(spec).0.len(), has_fallen) {

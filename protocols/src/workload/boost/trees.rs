@@ -39,7 +39,7 @@ pub struct Boost {
     /// [`Self::open_nodes`].
     pub open: Vec<(u32, u32)>,
     /// Sums of their parents, node by node, from which those of their siblings follow. Roots have none, and neither
-    /// do nodes whose siblings are open too.
+    /// do nodes whose siblings are open too. Sealed trees open no sums, and on large tables keep only their unit here.
     pub parents: Vec<i64>,
     /// The trees that are best on held-out rows so far.
     pub best: Option<BestTrees>,
@@ -158,7 +158,7 @@ impl Boost {
     /// a state that comes back ends a job.
     pub(super) fn grow(&self, spec: &BoostSpec, sum: &OpenedSum) -> Result<Self, ModelError> {
         if spec.is_sealed() {
-            return self.grow_sealed(spec, &sum.body);
+            return self.grow_sealed(spec, sum);
         }
         let mut next = Self {
             round: self.round.saturating_add(1),
@@ -412,6 +412,7 @@ impl Boost {
         let (cuts, base, trees) = (self.cuts.clone(), self.base, trees.to_vec());
         let mut next =
             Self { round: spec.first_round(grown), cuts, base, trees, ..Self::default() };
+        next.parents.extend(self.find_unit().filter(|_| spec.is_sealed()));
         next.begin(spec);
         next
     }

@@ -96,15 +96,22 @@ impl DatabaseArgs {
     }
 }
 
-/// Who can read an authority's backups.
+/// Who can read a service's backups.
 // A group of its own: a variable that is set for `AuthorityService` would count as an argument beside a
 // subcommand.
 #[derive(Debug, Args)]
-struct BackupReaderArgs {
+pub struct BackupReaderArgs {
     /// Public `age` key that can decrypt the backups that remote operators request. Can be repeated. `quorate backup
     /// --make-key` creates a key. Without this flag, only `quorate backup --store` on this machine can make backups.
     #[arg(long, value_name = "AGE1...", env = "QUORATE_BACKUP_TO", value_delimiter = ',')]
     backup_to: Vec<String>,
+}
+
+impl BackupReaderArgs {
+    /// Returns the keys. An empty variable names none.
+    pub fn into_keys(self) -> Vec<String> {
+        self.backup_to.into_iter().filter(|key| !key.trim().is_empty()).collect()
+    }
 }
 
 /// Where an authority finds the aggregator.
@@ -165,9 +172,7 @@ async fn dispatch(args: AuthorityArgs) -> anyhow::Result<()> {
         Some(AggregatorLocation::At(url)) => Some(url),
         None => None,
     };
-    // A variable may be set and say nothing.
-    let readers = args.readers.backup_to.into_iter();
-    setup.backup_to = readers.filter(|reader| !reader.trim().is_empty()).collect();
+    setup.backup_to = args.readers.into_keys();
     let database = args.database.url(&setup.store)?;
     let stop = args.common.stop()?;
     let otlp = args.common.otlp.clone();

@@ -10,7 +10,7 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Books;
 use quorate_runtime::internal::Standby;
 use quorate_runtime::service::Service;
-use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
+use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions, folder};
 use quorate_runtime::transport::CallError;
 use quorate_service::commands::operator_args::{at, token_in};
 use quorate_service::commands::serve::parse_name;
@@ -161,6 +161,11 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             };
             if let Some(backup) = &backup {
                 check_signer(backup, signer.as_deref())?;
+                // The token marks a folder whose database is lost, which no other command may replace.
+                let token = folder::find_orphaned_token(&of.store);
+                if let Some(token) = token.filter(|_| !folder::has_terms(&of.store)) {
+                    std::fs::remove_file(token)?;
+                }
             }
             let store = match backup {
                 Some(_) => of.open(false).await?,

@@ -1,6 +1,6 @@
-//! Proves that a request for a backup comes from somebody who can write to the authority's store.
+//! Proves that a request for a backup comes from somebody who can write to the service's store.
 //!
-//! The address of a connection cannot prove that. A proxy or tunnel on the authority's machine makes every caller look
+//! The address of a connection cannot prove that. A proxy or tunnel on the service's machine makes every caller look
 //! local, and nginx adds no header by default.
 
 use std::fs::{self, File};
@@ -17,7 +17,7 @@ impl BackupApproval {
         let path = locate(store, recipients);
         if let Err(error) = File::create(&path) {
             eprintln!(
-                "note: cannot write to {} ({error}), so the authority accepts only the keys in its settings",
+                "note: cannot write to {} ({error}), so the service accepts only the keys in its settings",
                 store.display()
             );
         }

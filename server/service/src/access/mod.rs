@@ -105,7 +105,7 @@ pub struct AccessSetup {
     pub store: StoreOptions,
     /// At an authority: the aggregator as its line describes it.
     pub aggregator: Option<KnownService>,
-    /// At an authority: who can read the backups that operators elsewhere ask for, by public keys of `age`.
+    /// Who can read the backups that operators elsewhere ask for, by public keys of `age`.
     pub backup_to: Vec<String>,
     /// How long ended jobs are kept; for good by default.
     pub retain: Option<Duration>,

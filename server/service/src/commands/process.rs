@@ -14,7 +14,7 @@ use crate::http::observe::end_logs;
 const LAST_WORK: Duration = Duration::from_millis(200);
 
 /// Lets all threads share one heap. Each further one of glibc's keeps what was freed in it: over many rounds
-/// that comes to megabytes, and a service waits for disk and network, not for its allocator.
+/// that doubles a party's memory. Services wait for disk and network, and parties count whole blocks between allocations.
 fn share_heap() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     // SAFETY: sets a parameter of the allocator, before there is a second thread.
@@ -83,7 +83,7 @@ pub fn parse<T: clap::Parser>(
 /// Runs a command to its end, and reports its error.
 pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -> ExitCode {
     silence_closed_pipes();
-    if kind == ProcessKind::Service {
+    if kind != ProcessKind::Other {
         share_heap();
     }
     let mut threads = if kind == ProcessKind::Party {

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{ErrorKind, Read as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
@@ -46,7 +47,9 @@ impl StoreArgs {
         let (from, bytes) = match (&self.store_key, &self.key_command) {
             (Some(file), _) => (format!("--store-key {}", file.display()), read(file)?),
             (None, Some(command)) => {
-                ("--key-command".to_owned(), printed("--key-command", command)?)
+                let (flag, command) = ("--key-command", command.clone());
+                let fetch = move || key_from(flag, &printed(flag, &command)?);
+                return Ok(Some(fetch()?.with_source(Arc::new(move || fetch().ok()))));
             }
             (None, None) => {
                 let folder = std::env::var_os("CREDENTIALS_DIRECTORY");

@@ -213,6 +213,7 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
                     args.score.as_deref(),
                     (&apart, args.alert_at),
                     &args.settings,
+                    args.keys.modulus_bits == Some(32),
                 )?
             }
             (None, [old, new]) => {
@@ -248,6 +249,11 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
         job.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
     let is_current = job.newer.format == Some(2);
     let exact_note = job.settle_sealing(can_seal)?;
+    if let (Some(_), None, Some(trees)) =
+        (&args.train, args.settings.training.max_rows, &job.spec.boost)
+    {
+        from_schema::note_row_limit(trees.max_rows, job.spec.max_parties);
+    }
     submit(client, json, job.into_spec()?, earlier.as_ref(), is_current).await?;
     exact_note.iter().for_each(|note| eprintln!("note: {note}"));
     Ok(())

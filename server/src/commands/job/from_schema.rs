@@ -26,6 +26,8 @@ use super::training_flags::TrainingFlags;
 
 /// Rows of one party that a vertical job without a file allows.
 const MAX_ROWS: u64 = 1 << 20;
+/// Rows of all parties that an evaluation counts by default, as boosted trees do.
+const ALL_ROWS: u64 = 1 << 32;
 /// Rows of a vertical batch, where the columns ask for no more.
 const BATCH: u64 = 256;
 
@@ -117,15 +119,14 @@ impl JobFlags {
         Ok(TrainingRequest { parties, of_all, rounds: self.training.rounds, by: Vec::new() })
     }
 
-    /// Applies `--max-rows`. Without the flag, prints the limit that the job has.
+    /// Applies `--max-rows`. Without the flag, prints a limit that a table can reach.
     fn limit_rows(&self, workload: Workload, parties: u32) -> anyhow::Result<Workload> {
         let Some(rows) = self.training.max_rows else {
-            let rows = workload.max_table_rows();
+            // New trees get their limit later, when their kind is known.
             let is_new = workload.has_boosted_trees() && workload.continued().is_none();
-            let case = if is_new && !self.tune { "if the trees are sealed, " } else { "" };
-            eprintln!(
-                "note: {case}tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
-            );
+            if self.tune || !is_new {
+                note_row_limit(workload.max_table_rows(), parties);
+            }
             return Ok(workload);
         };
         with_max_rows(&workload, parties, rows).context("cannot use --max-rows")
@@ -151,6 +152,15 @@ impl JobFlags {
         let robust = self.groups.map(Robust::of_groups);
         let quorum = self.quorum.unwrap_or(parties);
         JobSpec { quorum, held_out, fair, robust, ..job }
+    }
+}
+
+/// Prints the limit of each party's rows, if a real table can reach it.
+pub(super) fn note_row_limit(rows: u64, parties: u32) {
+    if rows.saturating_mul(parties.into()) < ALL_ROWS / 2 {
+        eprintln!(
+            "note: tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
+        );
     }
 }
 
@@ -250,6 +260,7 @@ pub(super) fn evaluation(
     score: Option<&str>,
     (apart, alert_at): (&GroupingRule, Option<AlertChoice>),
     settings: &JobFlags,
+    has_short_words: bool,
 ) -> anyhow::Result<JobSpec> {
     let (workload, what, known) = match score {
         None => {
@@ -274,6 +285,9 @@ pub(super) fn evaluation(
         }
         None => workload,
     };
+    let parties = settings.wish()?.parties;
+    let raised = with_max_rows(&workload, parties, ALL_ROWS / u64::from(parties.max(1)));
+    let workload = raised.ok().filter(|_| !has_short_words).unwrap_or(workload);
     settings.check_of(&format!("evaluate {what}"), workload)
 }
 

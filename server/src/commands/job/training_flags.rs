@@ -27,7 +27,7 @@ pub(in crate::commands) struct TrainingFlags {
     #[arg(long, alias = "held-out", value_name = "FRACTION")]
     pub(in crate::commands) validation_fraction: Option<f64>,
     /// Maximum number of rows of a table that counts in full. A larger table contributes only a sample. The default is
-    /// 1048576; for all parties together, it is 2^32 with exact trees and 2^25 with statistics.
+    /// 1048576; for all parties together, it is 2^32 with boosted trees and evaluations, and 2^25 with statistics.
     #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u64).range(MIN_TABLE_ROWS..))]
     pub(in crate::commands) max_rows: Option<u64>,
     /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the aggregator, the job's creator and

@@ -7,7 +7,8 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_client::store::{AuditRecord, Batch, Store, StoreError};
+use quorate_client::store::{AuditRecord, Batch, Store, StoreError, StoreOptions};
+use quorate_runtime::internal::Standby;
 use quorate_tests::testbed::PATIENCE;
 use quorate_tests::{Bucket, Postgres};
 use rcgen::{CertificateParams, KeyPair};
@@ -300,4 +301,21 @@ fn a_database_gets_no_login_without_the_requested_protection() {
         let error = try_start_service(dir.path(), &mut command).err().unwrap();
         assert!(error.contains(expected), "{query} {variable}: {error}");
     }
+}
+
+#[tokio::test]
+async fn an_authority_needs_the_timeline_or_synchronous_replication() {
+    let owner = Postgres::common();
+    run_sql(&owner, "CREATE ROLE blind LOGIN; GRANT ALL ON SCHEMA public TO blind");
+    run_sql(&owner, "REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn() FROM PUBLIC");
+    let connect = async |setting: &str| {
+        let (dir, url) =
+            (tempfile::tempdir().unwrap(), owner.replace("postgres@", "blind@") + setting);
+        Standby::connect(dir.path(), &StoreOptions::default(), &url).await.map(drop)
+    };
+    let why = connect("").await.unwrap_err().to_string();
+    assert!(why.contains("hides its timeline") && why.contains("grant EXECUTE"), "{why}");
+    connect("&synchronous_replication=true").await.unwrap();
+    run_sql(&owner, "GRANT EXECUTE ON FUNCTION pg_current_wal_lsn() TO blind");
+    connect("").await.unwrap();
 }

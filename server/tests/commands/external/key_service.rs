@@ -24,7 +24,7 @@ fn an_authority_starts_only_with_the_key_that_its_hsm_decrypts() {
     let config =
         world.write("softhsm.conf", &format!("directories.tokendir = {}/hsm", folder.display()));
     // `quorate` stands for the program, with further flags, and with this search path for `sh`.
-    let flags = format!("--name auth-1 --listen {}", world.authority.trim_start_matches("http://"));
+    let flags = format!("--listen {}", world.authority.trim_start_matches("http://"));
     let shell = |script: &str, pin: &str, path: &str| -> Command {
         let program = format!("quorate() {{ PATH={path} exec '{PROGRAM}' \"$@\" {flags}; }}");
         let mut command = isolated_command("bash");
@@ -42,7 +42,11 @@ fn an_authority_starts_only_with_the_key_that_its_hsm_decrypts() {
     world.serve_command("auth-1", &mut shell(&start, "1234", "/usr/bin"));
     world.kill("auth-1");
 
-    assert!(world.fail(&format!("authority --store auth-1 {flags}")).contains("are sealed"));
+    assert!(
+        world
+            .fail(&format!("authority --name auth-1 --store auth-1 {flags}"))
+            .contains("are sealed")
+    );
     let denied = shell(&start, "0000", "/usr/bin").output().unwrap();
     let error = text(&denied.stderr);
     assert!(!denied.status.success() && error.contains("--key-command failed"), "{error}");

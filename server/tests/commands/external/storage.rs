@@ -161,6 +161,15 @@ async fn a_redirect_of_the_bucket_is_not_followed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_untrusted_certificate_of_the_bucket_is_named_with_its_remedy() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_, mut places) = start_bucket(Deletion::Versioned).await;
+    places.settings[0].1 = format!("https://{}", crate::proxy::serve_untrusted(None));
+    let error = open(dir.path(), places).await.err().unwrap().to_string();
+    assert!(error.contains("UnknownIssuer") && error.contains("in SSL_CERT_FILE"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_aggregator_warns_of_a_bucket_with_versions() {
     let (dir, (_, places)) =
         (tempfile::tempdir().unwrap(), start_bucket(Deletion::Versioned).await);

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::{list_pages, read_file, repository_path};
 
 /// Pages outside `docs` that link to the manual.
-const OTHER_PAGES: [&str; 6] =
+pub(super) const OTHER_PAGES: [&str; 6] =
     ["README.md", "SECURITY.md", "CONTRIBUTING.md", "CHANGELOG.md", "PATENTS.md", "tfhe/README.md"];
 
 /// Returns the lines of a page that are outside its code blocks.

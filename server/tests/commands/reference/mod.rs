@@ -3,6 +3,7 @@
 //! To rewrite the pages, run `QUORATE_BLESS=1 cargo test --workspace --test commands reference::`.
 
 mod commands;
+mod examples;
 mod help;
 mod links;
 mod old_names;

@@ -1,4 +1,4 @@
-//! One authority, one aggregator and the parties of five jobs, as processes with given folders and ports.
+//! Authorities, one aggregator and the parties of several jobs, as processes with given folders and ports.
 
 use std::fmt::Write as _;
 use std::fs::write;
@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 const AGGREGATOR: &str = "127.0.0.1:24710";
-const AUTHORITY: &str = "127.0.0.1:24711";
+/// The name, store and address of each authority.
+const AUTHORITIES: [[&str; 3]; 2] =
+    [["auth-1", "authority", "127.0.0.1:24711"], ["auth-2", "dealer", "127.0.0.1:24712"]];
 /// Rounds of the sums.
 const ROUNDS: u32 = 40;
 /// Values of a sum.
@@ -38,11 +40,20 @@ impl ReleasedFleet {
         Self(testbed)
     }
 
-    /// Starts the two services and waits until they are ready.
+    /// Returns the first authority, and the second if it has a folder.
+    fn list_authorities(&self) -> &'static [[&'static str; 3]] {
+        &AUTHORITIES[..=usize::from(self.0.path("dealer").exists())]
+    }
+
+    /// Starts the services and waits until they are ready.
     pub(crate) fn services(&mut self) {
-        let own = format!("--store authority --aggregator http://{AGGREGATOR} --any-data-set");
-        let authority = self.0.authority("auth-1").at(AUTHORITY).with(&own).serve();
-        self.0.aggregator("aggregator", &[&authority]).at(AGGREGATOR).serve();
+        let mut urls = Vec::new();
+        for [name, store, address] in self.list_authorities() {
+            let own = format!("--store {store} --aggregator http://{AGGREGATOR} --any-data-set");
+            urls.push(self.0.authority(name).at(address).with(&own).serve());
+        }
+        let urls: Vec<&str> = urls.iter().map(String::as_str).collect();
+        self.0.aggregator("aggregator", &urls).at(AGGREGATOR).serve();
         wait_until("the services", || get(&format!("http://{AGGREGATOR}/readyz")).is_ok());
     }
 
@@ -52,11 +63,13 @@ impl ReleasedFleet {
 
     /// Starts the parties of a job.
     pub(crate) fn parties(&mut self, job: &FleetJob) {
+        let flag = |[.., address]: &[&str; 3]| format!("--authority http://{address}");
+        let authorities = Vec::from_iter(self.list_authorities().iter().map(flag)).join(" ");
         for (name, file, options) in &job.parties {
             let (id, options) = (&job.id, options.join(" "));
             let arguments = format!(
                 "party --name {name} --store party-{name} --data {file} --job {id} \
-                 --aggregator http://{AGGREGATOR} --authority http://{AUTHORITY} {options}"
+                 --aggregator http://{AGGREGATOR} {authorities} {options}"
             );
             self.0.start(name, &arguments);
         }
@@ -100,24 +113,31 @@ impl ReleasedFleet {
         Ok(serde_json::from_value(result["sum"].clone())?)
     }
 
-    /// Writes the parties' files and creates one job of each kind.
-    pub(crate) fn create(&self) -> Result<Vec<FleetJob>> {
-        let mut jobs = Vec::new();
-        for (kind, toml) in [("sum", SUM), ("threshold", THRESHOLD)] {
-            let mut parties = Vec::new();
-            for party in 0..3 {
-                let file = format!("{kind}-{party}.csv");
-                let line = |round: u32| {
-                    let values = (0..DIM).map(|at| value(party, round, at).to_string());
-                    values.collect::<Vec<_>>().join(",") + "\n"
-                };
-                write(self.0.path(&file), (0..ROUNDS).map(line).collect::<String>())?;
-                parties.push((format!("{kind}-{party}"), file, Vec::new()));
-            }
-            let last = (0..DIM).map(|at| (0..3).map(|party| value(party, ROUNDS - 1, at)).sum());
-            let last_sum = (kind == "sum").then(|| last.collect());
-            jobs.push(self.job(kind, toml, parties, last_sum)?);
+    fn create_sum(&self, kind: &str, toml: &str) -> Result<FleetJob> {
+        let mut parties = Vec::new();
+        for party in 0..3 {
+            let file = format!("{kind}-{party}.csv");
+            let line = |round: u32| {
+                let values = (0..DIM).map(|at| value(party, round, at).to_string());
+                values.collect::<Vec<_>>().join(",") + "\n"
+            };
+            write(self.0.path(&file), (0..ROUNDS).map(line).collect::<String>())?;
+            parties.push((format!("{kind}-{party}"), file, Vec::new()));
         }
+        let last = (0..DIM).map(|at| (0..3).map(|party| value(party, ROUNDS - 1, at)).sum());
+        self.job(kind, toml, parties, (kind == "sum").then(|| last.collect()))
+    }
+
+    /// Creates a sum and sealed trees, which need both authorities.
+    pub(crate) fn create_sealed(&self) -> Result<Vec<FleetJob>> {
+        let (_, schema) = TRAINING.split_once("[train.schema]").context("a schema")?;
+        let trees = self.job("sealed", &format!("{SEALED}{schema}"), self.tables()?.0, None)?;
+        Ok(vec![self.create_sum("sum", SUM)?, trees])
+    }
+
+    /// Writes the parties' files and creates one job of each kind that one authority can serve.
+    pub(crate) fn create(&self) -> Result<Vec<FleetJob>> {
+        let mut jobs = vec![self.create_sum("sum", SUM)?, self.create_sum("threshold", THRESHOLD)?];
         let (rows, columns) = self.tables()?;
         jobs.push(self.job("training", TRAINING, rows, None)?);
         jobs.push(self.job("vertical", VERTICAL, columns, None)?);
@@ -275,6 +295,17 @@ columns = [
   { name = "f", kind = { numeric = { offset = 0.0, scale_log2 = 0 } } },
 ]
 "#;
+
+const SEALED: &str = r#"
+format = 2
+title = "sealed"
+max_parties = 3
+quorum = 3
+sealed = true
+[boost]
+trees = 96
+depth = 3
+[boost.schema]"#;
 
 const VERTICAL: &str = r#"
 title = "vertical"

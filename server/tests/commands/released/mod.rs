@@ -3,6 +3,7 @@
 //!
 //! `server/tests/released/format-N.tar.gz` holds the folders of one authority, one aggregator and the parties of five running jobs,
 //! all killed at one moment, for each format of stored data; that of format 2 has the parties of the sums alone.
+//! `format-6-sealed` has two authorities, hybrid keys, a sum with tags and sealed trees.
 //! Addresses are pinned in them, so the services
 //! listen where they did. A fixture is made by the binary of the version:
 //!
@@ -12,6 +13,7 @@
 
 mod fleet;
 
+use std::fmt::Display;
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
@@ -23,7 +25,7 @@ use quorate_tests::testbed::wait_until;
 /// The fleets listen on the same ports.
 static PORTS: Mutex<()> = Mutex::new(());
 
-fn fixture(format: u32) -> String {
+fn fixture(format: impl Display) -> String {
     format!("{}/tests/released/format-{format}.tar.gz", env!("CARGO_MANIFEST_DIR"))
 }
 
@@ -57,6 +59,11 @@ fn jobs_of_format_5_go_on() -> Result<()> {
 #[test]
 fn jobs_of_format_6_go_on() -> Result<()> {
     go_on(6, |_| true)
+}
+
+#[test]
+fn sealed_trees_and_tagged_sums_go_on() -> Result<()> {
+    go_on("6-sealed", |_| true)
 }
 
 /// The parties of this format have stored copies of their tables.
@@ -99,7 +106,7 @@ fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()>
     Ok(())
 }
 
-fn go_on(format: u32, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
+fn go_on(format: impl Display, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
     let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
     let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
     tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
@@ -133,8 +140,12 @@ fn make() -> Result<()> {
     let format =
         std::env::var("QUORATE_FLEET_FORMAT").context("QUORATE_FLEET_FORMAT is not set")?;
     let mut fleet = ReleasedFleet::new(&binary);
+    let is_sealed = format.ends_with("-sealed");
+    if is_sealed {
+        std::fs::create_dir(fleet.0.path("dealer"))?;
+    }
     fleet.services();
-    let mut jobs = fleet.create()?;
+    let mut jobs = if is_sealed { fleet.create_sealed()? } else { fleet.create()? };
     // The slowest first, so that all are under way at one moment and none is over.
     for job in jobs.iter().rev() {
         fleet.parties(job);
@@ -151,5 +162,5 @@ fn make() -> Result<()> {
     }
     fleet.0.kill_all();
     std::fs::write(fleet.0.path("jobs.json"), serde_json::to_vec_pretty(&jobs)?)?;
-    tar(&["-czf", &fixture(format.parse()?), "--exclude=*.log", "."], fleet.0.folder())
+    tar(&["-czf", &fixture(format), "--exclude=*.log", "."], fleet.0.folder())
 }

@@ -1,12 +1,11 @@
 //! Implements a party's upload in a round of sealed trees.
 
-use core::hint::select_unpredictable;
 use std::collections::HashMap;
 
 use quorate_crypto::search::count_node_words;
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::SLOPE_BITS;
-use quorate_protocols::sealed::{Candidate, LOSS_CLIP, SKETCH_CELLS, draw_candidates};
+use quorate_protocols::sealed::{Candidate, LOSS_CLIP, SKETCH_CELLS, draw_candidates, shorten};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout};
 
 use super::super::super::LearnError;
@@ -19,7 +18,7 @@ use super::super::block::{BinnedBlock, ROW_BITS};
 use super::super::joined::JoinedColumns;
 use super::super::plan::NodeRequest;
 use super::super::slopes::chance;
-use super::super::{SCORE_UNIT, missing_place};
+use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, judge_row, to_len};
 use crate::cores::sum_on_cores;
 
@@ -28,11 +27,6 @@ type Histogram = Vec<[i64; 3]>;
 
 fn combine(a: [i64; 3], b: [i64; 3], sign: i64) -> [i64; 3] {
     [0, 1, 2].map(|word| a[word] + sign * b[word])
-}
-
-/// Returns a sum without its lowest `bits`, rounded to the nearest.
-const fn shorten(sum: i64, bits: u32) -> i64 {
-    (sum + (1 << bits >> 1)) >> bits
 }
 
 /// Returns the body of a round, given the words of [`Booster::sealed`].
@@ -54,7 +48,9 @@ pub(super) fn finish(
         return Ok(body);
     }
     round_to_rows(open);
-    let (rule, dropped) = (spec.split_rule(), spec.pair_bits.into());
+    let bits = boost.count_dropped_bits(spec);
+    let (rule, dropped) = (spec.split_rule(bits), bits.into());
+    let change = nodes.first().copied().filter(|_| spec.compares_loss_in(boost.round));
     for (node, rows) in nodes.chunks_mut(count_node_words(spec.count_candidates())).zip(rest) {
         let (totals, sides) = node.split_at_mut(2);
         totals.iter_mut().for_each(|sum| *sum = shorten(*sum, dropped));
@@ -62,6 +58,9 @@ pub(super) fn finish(
             [*g, *h, *left] =
                 [shorten(*g, dropped), shorten(*h, dropped), rule.pack_rows(*left, rows - *left)];
         }
+    }
+    if let Some(change) = change {
+        nodes[0] = spec.shorten_loss(change);
     }
     Ok(body)
 }
@@ -162,9 +161,10 @@ impl Booster {
             block.visit_numbers(held_out, |number, places, labels| {
                 let Some(cuts) = boost.cuts.get(number) else { return };
                 let cells = &mut words[number * (SKETCH_CELLS + 1)..];
-                for (place, (_, weight)) in places.iter().zip(labels) {
-                    let cell = cuts.partition_point(|cut| cut <= place);
-                    cells[select_unpredictable(*place == missing, SKETCH_CELLS, cell)] += weight;
+                for (cell, (_, weight)) in
+                    find_bins(cuts, places, (missing, u32::MAX)).into_iter().zip(labels)
+                {
+                    cells[SKETCH_CELLS.min(cell as usize)] += weight;
                 }
             })?;
             for (label, weight) in block.weigh_labels(held_out).map(to_share(spec)) {

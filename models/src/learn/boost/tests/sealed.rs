@@ -4,6 +4,7 @@ use quorate_crypto::search::count_node_words;
 use quorate_protocols::sealed::draw_candidates;
 
 use super::*;
+use crate::learn::blocks::BlockSource;
 use crate::learn::metrics::Metrics;
 use crate::learn::plaintext_reference::replay_sealed;
 
@@ -39,7 +40,7 @@ fn a_party_uploads_the_sums_of_its_rows_on_each_side() {
 fn check_uploads(spec: &BoostSpec, all: &Dataset) {
     let data = split(spec, all).unwrap().0;
     let (rule, width, mut checked) =
-        (spec.split_rule(), count_node_words(spec.count_candidates()), 0);
+        (spec.split_rule(spec.pair_bits), count_node_words(spec.count_candidates()), 0);
     let states = all_states(spec, all);
     for state in &states[3..states.len() - 1] {
         let boost = trees(state).unwrap();
@@ -95,7 +96,6 @@ fn check_uploads(spec: &BoostSpec, all: &Dataset) {
 #[test]
 fn leaves_have_their_least_rows_and_no_sums_and_the_trees_learn() {
     let (plain, data) = credit(&credit_table(), 3000);
-    // At the limit of rows, the unit of the sums is 2.
     for max_rows in [1 << 20, (1 << 31) / 3 - 100] {
         let spec = seal(BoostSpec { trees: 24, min_rows: 60, max_rows, ..plain.clone() }, 3);
         let state = trained(&spec, &thirds(&data));
@@ -115,6 +115,59 @@ fn leaves_have_their_least_rows_and_no_sums_and_the_trees_learn() {
         let labels: Vec<usize> = data.labels.iter().map(|label| *label as usize).collect();
         let auc = Metrics::of_chances(&score_rows(&spec, &state, &data), &labels).auc;
         assert!(auc > 0.75, "{auc} with max_rows {max_rows}");
+    }
+}
+
+/// Trains from `state` on, as if each row stood so many `times` in the table.
+fn train_repeated(
+    spec: &BoostSpec,
+    mut state: ModelState,
+    data: &Dataset,
+    times: i64,
+) -> ModelState {
+    let (workload, mut kept) = (Workload::Boost(spec.clone()), None);
+    let first = trees(&state).unwrap().round;
+    for round in first..spec.rounds() {
+        let words = Booster::sum(&mut kept, spec, &state, BlockSource::Whole(data)).unwrap();
+        let words = words.iter().map(|word| word * times).collect();
+        let (rows, body) = Booster::finish(spec, &state, words).unwrap();
+        let sums = &body[..usize::try_from(spec.count_histogram_words(round)).unwrap()];
+        assert!(round == first || sums.iter().all(|sum| sum.abs() <= 1 << 30));
+        let rows = if round == first { rows } else { 0 };
+        state = state.advance(&workload, round, &OpenedSum { rows, body }).unwrap();
+        assert!(!state.is_passing());
+    }
+    state
+}
+
+#[test]
+fn the_unit_of_the_sums_follows_the_rows_and_not_their_limit() {
+    let (plain, data) = credit(&credit_table(), 1000);
+    let usual = BoostSpec { trees: 8, patience: 8, held_out_permille: 200, ..plain };
+    let wide = seal(BoostSpec { max_rows: usual.count_most_rows(3), ..usual.clone() }, 3);
+    let train = |spec: &BoostSpec, times| {
+        let state = ModelState::initial(&spec.clone().into(), &DEFAULT_CODE, &Hash([0; 32]));
+        train_repeated(spec, state, &data, times)
+    };
+    assert_eq!(
+        [2, 4].map(|banks| wide.clone().share_rows(banks).max_rows),
+        [wide.max_rows, 1 << 30]
+    );
+    let small = train(&wide, 1);
+    assert_eq!(small, train(&seal(usual, 3), 1));
+    let longer = BoostSpec { trees: 16, ..wide.clone() };
+    let list_splitting = |model: &ModelState, times| {
+        let begun = trees(model).unwrap().going_on(&longer, model.sealed_trees());
+        let state = train_repeated(&longer, ModelState::of_trees(&longer, begun), &data, times);
+        Vec::from_iter(state.sealed_trees().iter().map(|tree| tree.nodes.len() > 1))
+    };
+    for (times, bits) in [(100_000, 17), (4_000_000, 22)] {
+        let large = train(&wide, times);
+        assert_eq!(trees(&large).unwrap().count_dropped_bits(&wide), bits);
+        assert_eq!(list_splitting(&large, times), [true; 16]);
+        assert_eq!(list_splitting(&small, times)[8..], [[false; 4], [true; 4]].concat());
+        let finest = Boost { parents: Vec::new(), ..trees(&large).unwrap().clone() };
+        assert_ne!(ModelState::of_trees(&wide, finest).hash(), large.hash());
     }
 }
 

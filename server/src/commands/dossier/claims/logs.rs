@@ -222,7 +222,15 @@ impl Dossier {
             LogVerdict::Incomplete | LogVerdict::Contradiction => ClaimSupport::Stated,
         };
         let mut parts = vec![describe_checks(audit)];
-        parts.extend(report.jobs.iter().map(|job| describe_job(job, standing)));
+        for job in &report.jobs {
+            let mut part = describe_job(job, standing);
+            if !job.confirmed_by.is_empty() {
+                let banks = audit.verified_by.get(&job.job).into_iter().flatten();
+                let banks = join(banks.map(Name::to_string), "none of the confirming banks");
+                part.claim("Totals verified by", banks, standing, "the banks' policies");
+            }
+            parts.push(part);
+        }
         let mut limits = ClaimSection::new("What no log can show");
         for name in [
             "An act that a service never recorded",

@@ -1,0 +1,97 @@
+//! Implements the counting of all rows of a block in their own order. With few nodes, the cells of all of them fit the first
+//! cache of a processor, and sorting would cost more than it saves.
+
+use core::array::from_fn;
+
+use super::histogram::{ByteColumn, add};
+
+/// Columns that share the loading of a row.
+const GROUP: usize = 3;
+/// Words of a [`NodeTable`]. A cell can begin at any `u16`, so no position needs a bounds check.
+const TABLE_WORDS: usize = (1 << 16) + 2;
+
+/// The cells of a few columns in all nodes. They are 0 between two counts.
+#[derive(Default)]
+pub(super) struct NodeTable {
+    words: Vec<i64>,
+    positions: [Vec<u16>; GROUP],
+}
+
+impl NodeTable {
+    /// Returns whether the table has room for so many nodes, with cells of `W` words.
+    pub(super) const fn holds<const W: usize>(nodes: usize) -> bool {
+        GROUP * nodes * 256 * W <= 1 << 16
+    }
+
+    /// Adds each row's words to its node's histogram of so many `cells`, given the place of that node among so many `nodes`.
+    /// Rows with the place `nodes` are left out.
+    pub(super) fn count<const W: usize>(
+        &mut self,
+        (places, nodes): (&[u8], usize),
+        (columns, words): (&[ByteColumn<'_>], &[[i64; W]]),
+        (sums, cells): (&mut [[i64; W]], usize),
+    ) {
+        if self.words.is_empty() {
+            self.words = vec![0; TABLE_WORDS];
+        }
+        let Some(table) = self.words.first_chunk_mut() else { return };
+        for group in columns.chunks(GROUP) {
+            let (width, mut first) = (group.iter().map(|(_, own)| own.len()).sum::<usize>(), 0);
+            for (positions, (column, own)) in self.positions.iter_mut().zip(group) {
+                positions.resize(words.len(), 0);
+                let layout = [width, first, W].map(|own| u16::try_from(own).unwrap_or(0));
+                locate_cells(positions, (places, column), layout);
+                first += own.len();
+            }
+            match &self.positions[..group.len()] {
+                [a, b, c] => add_rows([a, b, c], words, table),
+                fewer => fewer.iter().for_each(|own| add_rows([own], words, table)),
+            }
+            let used = &mut table[..(nodes + 1) * width * W];
+            let mut counted = used.as_chunks().0.iter();
+            for histogram in sums.chunks_mut(cells).take(nodes) {
+                for (_, own) in group {
+                    let pairs = histogram[own.clone()].iter_mut().zip(&mut counted);
+                    pairs.for_each(|(sum, own)| *sum = add(*sum, *own));
+                }
+            }
+            used.fill(0);
+        }
+    }
+}
+
+/// Writes the first word of each row's cell, given the cells of a node, the first cell of the column, and the words of a cell.
+#[pulp::with_simd(locate_cells = pulp::Arch::new())]
+#[inline(always)]
+fn locate_with_simd<'a, S: pulp::Simd>(
+    _: S,
+    positions: &'a mut [u16],
+    (places, column): (&'a [u8], &'a [u8]),
+    [width, first, words]: [u16; 3],
+) {
+    let (places, column, mut row) = (&places[..positions.len()], &column[..positions.len()], 0);
+    // Without iterators, because builds for tests would call one for every cell.
+    while row < positions.len() {
+        positions[row] = (u16::from(places[row]) * width + first + u16::from(column[row])) * words;
+        row += 1;
+    }
+}
+
+#[inline(never)]
+fn add_rows<const W: usize, const N: usize>(
+    positions: [&Vec<u16>; N],
+    words: &[[i64; W]],
+    table: &mut [i64; TABLE_WORDS],
+) {
+    let (positions, mut row): ([&[u16]; N], _) = (from_fn(|at| &positions[at][..words.len()]), 0);
+    while row < words.len() {
+        let (own, mut at) = (words[row], 0);
+        while at < N {
+            if let Some(sum) = table[usize::from(positions[at][row])..].first_chunk_mut() {
+                *sum = add(*sum, own);
+            }
+            at += 1;
+        }
+        row += 1;
+    }
+}
