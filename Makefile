@@ -200,7 +200,7 @@ programs: setup
 deb: programs
 	@rm -rf $(RELEASE)/help && $(RELEASE)/quorate man $(RELEASE)/help
 	@for shell in bash fish zsh; do $(RELEASE)/quorate completions $$shell >$(RELEASE)/help/quorate.$$shell; done
-	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version 3.8.0 --locked --root $(TOOLS)
+	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version 3.8.0 --debug --locked --root $(TOOLS)
 	@$(TOOLS)/bin/cargo-deb -p quorate-server --no-build
 
 image: BUILDER ?= $(firstword $(shell command -v buildah podman docker))

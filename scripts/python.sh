@@ -13,6 +13,8 @@ TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 TORCH_VERSION=2.10
 RELEASED=641469f9
+# Without stored bytecode every process compiles its imports again, and on a busy machine Ray gives up waiting for its agent.
+unset PYTHONDONTWRITEBYTECODE
 
 # What the tests need, in an environment that is kept.
 install_tools() {

@@ -17,7 +17,9 @@ rm -rf "$WHEELS"
 # Without GMP, whose licence asks more of who sends it.
 "${CARGO:-cargo}" build --profile wheel --locked -p quorate-server --no-default-features --features full
 # Packed harder than a wheel can: the package unpacks it when it is first used.
-"$TOOLS/bin/python" -c 'import lzma, sys; sys.stdout.buffer.write(lzma.compress(sys.stdin.buffer.read(), preset=9))' \
+"$TOOLS/bin/python" -c 'import lzma, sys
+filters = [{"id": lzma.FILTER_X86}, {"id": lzma.FILTER_LZMA2, "preset": 9}]
+sys.stdout.buffer.write(lzma.compress(sys.stdin.buffer.read(), filters=filters))' \
 	<"$TARGET/wheel/quorate" >"$SOURCE/python/quorate_client/_bin/quorate.xz"
 "$TOOLS/bin/maturin" build --locked --profile wheel --interpreter "$TOOLS/bin/python" \
 	--manifest-path "$SOURCE/Cargo.toml" --target-dir "$TARGET" --out "$WHEELS"
