@@ -1,7 +1,9 @@
 """Boosted trees on large Parquet tables through real services, beside XGBoost and LightGBM on the pooled rows.
 
 All times include reading. The libraries run on one thread, and LightGBM only if it is installed. `speedup` compares the time that
-one party spends on its rounds with one thread and with two, while the other parties have only 1,000 rows.
+one party spends on counting with one thread and with two, while the other parties have only 1,000 rows.
+
+`--only growth` trains 20 trees on 10 and on 100 times the rows at one bank, with 8 GB of address space. It needs 30 GB in `TMPDIR`.
 
     large.py target/release/quorate [--rows 1000000] [--only exact,sealed,peers,cores] [--json]
 """
@@ -12,6 +14,7 @@ import argparse
 import importlib.util
 import json
 import os
+import resource
 import tempfile
 import time
 from pathlib import Path
@@ -24,6 +27,7 @@ from services import Run, Services
 
 BANKS = 3
 TREES = 100
+MEMORY_CAP = 8 * 10**9
 
 
 def write_schema(folder: Path) -> Path:
@@ -46,7 +50,7 @@ def train(binary: Path, files: list[Path], *, sealed: bool, trees: int = TREES) 
         with Services(
             binary, Path(name), authority_count=2 if sealed else 1
         ) as services:
-            return services.run_created(flags, files)
+            return services.run_created(flags, files, ["--json"])
 
 
 def time_library(library: str, files: list[Path]) -> float:
@@ -66,12 +70,29 @@ def time_library(library: str, files: list[Path]) -> float:
 
 
 def time_rounds(binary: Path, files: list[Path], threads: int) -> float:
-    """Returns the seconds that further trees take: a long training less a short one, so that reading drops out."""
+    """Returns the seconds in which the first party counts. Round 0 is left out, because it can include reading."""
     with mock.patch.dict(os.environ, RAYON_NUM_THREADS=str(threads)):
-        long, short = (
-            train(binary, files, sealed=False, trees=trees) for trees in (TREES, 1)
-        )
-    return long.wall - short.wall
+        lines = train(binary, files, sealed=False).log.splitlines()
+    events = [json.loads(line) for line in lines if '"event":"trained"' in line]
+    return sum(float(event["ms"]) for event in events if event["round"] > 0) / 1000
+
+
+def measure_growth(
+    binary: Path, files: list[Path], others: list[Path]
+) -> dict[str, float]:
+    """Returns the cost of folders with 10 and 100 parts, which are links to the `files` in turn."""
+    resource.setrlimit(resource.RLIMIT_AS, (MEMORY_CAP, MEMORY_CAP))
+    found = {}
+    for parts in (10, 100):
+        folder = files[0].with_name(f"parts-{parts}")
+        folder.mkdir()
+        for part in range(parts):
+            (folder / f"{part}.parquet").hardlink_to(files[part % len(files)])
+        run = train(binary, [folder, *others], sealed=False, trees=20)
+        found[f"times_{parts}_cpu_seconds"] = run.cpu
+        found[f"times_{parts}_party_gigabytes"] = run.roles["party"].peak / 1e9
+    growth = found["times_100_cpu_seconds"] / found["times_10_cpu_seconds"]
+    return found | {"growth": growth}
 
 
 def measure(
@@ -94,6 +115,7 @@ def measure(
         run = train(binary, files, sealed=kind == "sealed")
         found[f"{kind}_cpu_seconds"] = run.cpu
         found[f"{kind}_party_bytes_per_row"] = run.roles["party"].peak / rows
+        found[f"{kind}_private_bytes_per_row"] = run.roles["party"].private / rows
         found |= {
             f"{kind}_to_{name}": run.cpu / seconds for name, seconds in peers.items()
         }
@@ -102,6 +124,8 @@ def measure(
             time_rounds(binary, [files[0], *small[1:]], threads) for threads in (1, 2)
         )
         found["speedup"] = one / two
+    if "growth" in parts:
+        found |= measure_growth(binary, files, small[1:])
     return {name: round(value, 2) for name, value in found.items()}
 
 

@@ -26,6 +26,8 @@ class Usage:
 
     cpu: float = 0.0
     peak: int = 0
+    #: The most memory that was seen without the pages of the program's file, which all roles share.
+    private: int = 0
 
 
 def free_port() -> int:
@@ -39,8 +41,11 @@ def measure(pid: int) -> Usage:
     """What a running process has used so far."""
     fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
     status = Path(f"/proc/{pid}/status").read_text()
-    peak = next((line.split()[1] for line in status.splitlines() if line.startswith("VmHWM")), "0")
-    return Usage((int(fields[11]) + int(fields[12])) / TICK, int(peak) * 1024)
+    peak, private = (
+        next((int(line.split()[1]) for line in status.splitlines() if line.startswith(key)), 0)
+        for key in ("VmHWM", "RssAnon")
+    )
+    return Usage((int(fields[11]) + int(fields[12])) / TICK, peak * 1024, private * 1024)
 
 
 @dataclass
@@ -134,7 +139,7 @@ class Services:
         with ThreadPoolExecutor(len(parties)) as waiting:
             usages = list(waiting.map(wait, parties))
         wall = time.monotonic() - begun
-        run = Run(ident, wall, {"party": total(usages)})
+        run = Run(ident, wall, {"party": total(usages)}, (self.folder / "bank-0.log").read_text())
         for role, process in self.running.items():
             used = measure(process.pid)
             run.roles[role] = Usage(used.cpu - before[role].cpu, used.peak)
@@ -148,6 +153,8 @@ class Run:
     job: str
     wall: float
     roles: dict[str, Usage]
+    #: What the first party has printed.
+    log: str = ""
 
     @property
     def cpu(self) -> float:
@@ -160,18 +167,22 @@ def wait(process: subprocess.Popen[bytes]) -> Usage:
     timer = threading.Timer(PATIENCE, process.kill)
     timer.start()
     # The kernel's own figure would count this process, of which the other began as a copy.
-    peak = 0
+    seen = Usage()
     while os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT | os.WNOHANG) is None:
-        peak = max(peak, measure(process.pid).peak)
+        seen = total([seen, measure(process.pid)])
         time.sleep(0.1)
     _, status, used = os.wait4(process.pid, 0)
     timer.cancel()
     process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode != 0:
         raise RuntimeError(f"{process.args!r} ended with {process.returncode}")
-    return Usage(used.ru_utime + used.ru_stime, peak)
+    return Usage(used.ru_utime + used.ru_stime, seen.peak, seen.private)
 
 
 def total(usages: list[Usage]) -> Usage:
     """CPU of all, memory of the largest."""
-    return Usage(sum(usage.cpu for usage in usages), max(usage.peak for usage in usages))
+    return Usage(
+        sum(usage.cpu for usage in usages),
+        max(usage.peak for usage in usages),
+        max(usage.private for usage in usages),
+    )

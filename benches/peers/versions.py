@@ -102,7 +102,9 @@ def without_tags(workload: Workload) -> Workload:
                         source = select.select(list(peers), [], [])[0][0]
                         if not (data := source.recv(1 << 16)):
                             return
-                        peers[source].sendall(data.replace(b"/tag-keys/", b"/not-here/"))
+                        for route in (b"tag-keys", b"encapsulation"):
+                            data = data.replace(b"/" + route, b"/" + route.upper())
+                        peers[source].sendall(data)
 
         with socketserver.ThreadingTCPServer(("127.0.0.1", 0), HideRoute) as relay:
             threading.Thread(target=relay.serve_forever, daemon=True).start()
