@@ -112,12 +112,11 @@ pub(super) fn is_gap(text: &str) -> bool {
         || GAP_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Parses `true` and `false` in any case, `t` and `f`, and the bytes of MySQL's `BIT(1)`. A capital letter alone has too many
-/// other meanings.
+/// Parses `true` and `false` in any case, and `t` and `f`. A capital letter alone has too many other meanings.
 pub(crate) fn parse_truth(text: &str) -> Option<bool> {
     match text {
-        "t" | "\x01" => Some(true),
-        "f" | "\0" => Some(false),
+        "t" => Some(true),
+        "f" => Some(false),
         _ if text.eq_ignore_ascii_case("true") => Some(true),
         _ => text.eq_ignore_ascii_case("false").then_some(false),
     }

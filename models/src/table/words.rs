@@ -176,8 +176,7 @@ impl LevelIndex {
                 Cell::Number(value) => printed(value),
                 Cell::Text(text) => folded(text),
             };
-            let counts =
-                |word: &&str| self.is_boolean || !matches!(*word, "t" | "f" | "\0" | "\x01");
+            let counts = |word: &&str| self.is_boolean || !matches!(*word, "t" | "f");
             let truth = find_truth(Some(text.as_str()).filter(counts)?)?;
             let spellings = TRUTH_SPELLINGS[usize::from(truth)].into_iter().filter(counts);
             let digit = || self.exact.get(if truth { "1" } else { "0" }).copied();
@@ -247,7 +246,6 @@ mod tests {
             (["false", "true"], ["0", "1"]),
             (["false", "true"], ["f", "T"]),
             (["f", "t"], ["false", "1.0"]),
-            (["0", "1"], ["\0", "\x01"]),
             (["0", "1"], ["0E-10", "1.000000000000000000"]),
             (["false", "true"], ["0.000000000000000000", "1.000e+00"]),
             (["0.1", "100000"], ["1.000000000000000056e-01", "1e+05"]),
