@@ -110,7 +110,8 @@ impl ModelState {
     pub fn name_sealed_model(&self, workload: &Workload) -> Option<Hash> {
         let (spec, boost) = (workload.find_sealed(0)?.0, self.boost()?);
         let model = (&spec.schema, &spec.real, &boost.cuts, boost.base, boost.chosen(spec));
-        Some(hash_parts("quorate/sealed-model/1", &[&encode(&(model, boost.find_unit()))]))
+        let bytes = boost.find_unit().map_or_else(|| encode(&model), |unit| encode(&(model, unit)));
+        Some(hash_parts("quorate/sealed-model/1", &[&bytes]))
     }
 }
 
