@@ -317,6 +317,10 @@ async fn a_member_that_is_on_time_takes_no_signed_model() -> Result<()> {
     let others = ended(running).await;
     SIGNED.open();
     assert_eq!((others?.0, code(cheated.await?)), (Outcome::Done, Some(Code::CheckSlot)));
+    crate::harness::unlocked(&world.config("p0")?.store).await?;
+    let restarted = connect_behind(&world, "p0", withhold).await?;
+    let trainer = CsvTrainer::new(name("p0"), &tables(dir.path())?[0]);
+    assert_eq!(code(restarted.run(job, trainer).await), Some(Code::CheckSlot));
     Ok(())
 }
 

@@ -108,7 +108,7 @@ impl<'a> JoinedJob<'a> {
 
     /// Key of the record of a round's result.
     pub(super) fn result_key(&self, round: u32) -> String {
-        format!("{}/{round:010}", self.id)
+        super::records::result_key(&self.id, round)
     }
 
     /// A stored vector of this round.

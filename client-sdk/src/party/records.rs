@@ -47,3 +47,7 @@ pub(super) async fn records(
     let records = party.store.list_records(RESULT, &format!("{job}/")).await?;
     records.iter().map(|(_, bytes)| Ok(decode(bytes)?)).collect()
 }
+
+pub(super) fn result_key(job: &str, round: u32) -> String {
+    format!("{job}/{round:010}")
+}

@@ -36,7 +36,9 @@ use crate::vectors::{self, bulk_info, load_state, store_job_state};
 /// Kind of the records of jobs whose model this party took from the aggregator, by job.
 pub(super) const SIGNED_MODEL: &str = "signed-model";
 /// Kind of the empty records of jobs that ended early because their model came back, by job.
-const CONVERGED: &str = "job-converged";
+pub(super) const CONVERGED: &str = "job-converged";
+/// Kind of the empty records of jobs in which the aggregator withheld a sum, so that a restart does not excuse it.
+const WITHHELD: &str = "sum-withheld";
 /// Half the time for which an aggregator keeps the sums of an ended job for its members.
 const KEPT_MS: u64 = 300_000;
 
@@ -190,6 +192,12 @@ impl AcceptedResults {
     ) -> Result<PartyView, PartyError> {
         if view.results.is_empty() {
             return Ok(view);
+        }
+        // A complete job may be open without its key for tags.
+        let lacks_key = job.tag_key.is_none() && job.manifest.allows_tags();
+        if lacks_key && job.party.has_completed(&job.hash, &job.manifest).await? {
+            let why = "the aggregator continues a job that has ended; report this to its operator";
+            return Err(Rejection::new(Code::OutOfOrder, why).into());
         }
         let before = job.machine.next_round();
         let named = job.machine.earlier().map(|earlier| earlier.manifest);
@@ -569,10 +577,15 @@ impl AcceptedResults {
         }
         let is_on_time =
             self.running_ms.is_some_and(|seen| now_ms().saturating_sub(seen) < KEPT_MS);
-        if is_on_time && job.tag_key.is_some() {
+        let was_caught = job.party.store.get_record(WITHHELD, &job.id).await?.is_some();
+        if was_caught || is_on_time && job.tag_key.is_some() {
             let why = "the aggregator withholds a sum that it must still have, so its signed model may be false; report this to \
-                       its operator";
-            return Err(Rejection::new(Code::CheckSlot, why).into());
+                       its operator, and get the model from another party";
+            let rejection = Rejection::new(Code::CheckSlot, why);
+            job.party.store.commit(Batch::new().put_record(WITHHELD, &job.id, Vec::new())).await?;
+            let refused: [PartyOutput; 1] = [Output::Reject(rejection.clone())];
+            job.party.recorder(&job.id).log(&refused).await?;
+            return Err(rejection.into());
         }
         let erased = "the aggregator has erased the sums of this job";
         job.party.tag_keys.check_optional(erased)?;

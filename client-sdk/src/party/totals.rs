@@ -19,6 +19,8 @@ use quorate_protocols::round::totals::{TagKeyShare, TaggedSum, announce_key, vou
 use quorate_protocols::wire::{Signed, decode};
 
 use super::job::JoinedJob;
+use super::records::{RESULT, result_key};
+use super::sums::CONVERGED;
 use super::{Party, PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::keys::MAX_CERTIFICATE_BYTES;
@@ -93,7 +95,11 @@ impl PartyCore {
         if let Some(known) = known {
             return Ok(known);
         }
-        let shares = Box::pin(self.fetch_shares(job, manifest)).await?;
+        let shares = match Box::pin(self.fetch_shares(job, manifest)).await {
+            // Rotations can make the key unavailable, but no total is left to verify.
+            Err(_) if self.has_completed(job, manifest).await? => None,
+            shares => shares?,
+        };
         let own = (&*self.keys.identity, &self.entry);
         let key = shares
             .map(|shares| TagKeyShare::combine(manifest, own, &shares))
@@ -101,6 +107,18 @@ impl PartyCore {
             .map(Arc::new);
         self.tag_keys.lock().insert(Hash::from(*job), key.clone());
         Ok(key)
+    }
+
+    /// Returns whether this party has stored a job's last result.
+    pub(super) async fn has_completed(
+        &self,
+        job: &Hex32,
+        manifest: &Manifest,
+    ) -> Result<bool, PartyError> {
+        let job = job.to_string();
+        let last = result_key(&job, manifest.workload.rounds().saturating_sub(1));
+        Ok(self.store.get_record(RESULT, &last).await?.is_some()
+            || self.store.get_record(CONVERGED, &job).await?.is_some())
     }
 
     /// Returns all shares, or `None` if an authority is too old for them or no longer has the job's keys.
