@@ -31,7 +31,7 @@ pub(super) struct BackupArgs {
     /// File for the backup.
     #[arg(long, value_name = "FILE.age", required_unless_present_any = ["make_key", "out_dir"])]
     out: Option<PathBuf>,
-    /// Folder for the backup, which gets the current time as its name. Earlier backups stay.
+    /// Folder for the backup, whose name begins with the current time. Earlier backups stay.
     #[arg(long, value_name = "DIR", conflicts_with = "out")]
     out_dir: Option<PathBuf>,
     /// File for a new secret key that reads backups. The public key is printed. Keep the file on another machine than
@@ -44,7 +44,9 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
     if let Some(file) = &args.make_key {
         return make_key(file);
     }
-    let name = format!("{}.age", format_time(now_ms() / 1000).replace(':', ""));
+    let time = format_time(now_ms() / 1000).replace(':', "");
+    // Several services may write into one folder within a second.
+    let name = format!("{time}-{:016x}.age", os_rng().next_u64());
     let out = args.out.or_else(|| args.out_dir.map(|dir| dir.join(name)));
     let out = out.context("the destination is missing; give --out FILE.age")?;
     check_replaceable(&out)?;

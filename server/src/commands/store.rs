@@ -265,6 +265,12 @@ async fn size(args: &SizeArgs) -> anyhow::Result<()> {
 
 async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     is_there(&args.store)?;
+    if !folder::is_embedded(&args.store) {
+        bail!(
+            "the jobs of {} have moved to PostgreSQL; back them up with its tools",
+            args.store.display()
+        );
+    }
     if !folder::is_of_aggregator(&args.store).await? {
         bail!(
             "{} is not an aggregator's store; back up an authority with `quorate backup`, because a copy of its store \

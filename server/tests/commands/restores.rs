@@ -109,7 +109,10 @@ async fn an_aggregator_makes_one_backup_at_a_time_and_of_limited_size() {
 fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
     let mut world = ProcessDeployment::start();
     world.create("ready", 2, 1);
-    world.write("long.toml", "max_parties = 2\nquorum = 2\n[sum]\ndim = 140000\nmax_abs = 9\n");
+    world.write(
+        "long.toml",
+        "title = 'long'\nmax_parties = 2\nquorum = 2\n[sum]\ndim = 140000\nmax_abs = 9\n",
+    );
     let (job, data) = (world.run("job create long.toml"), "1,".repeat(139_999) + "1\n");
     let (job, data) = (job.trim(), world.write("d.csv", &data));
     let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", job]));
@@ -126,6 +129,35 @@ fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
     }
     world.run(&format!("job delete {job} --yes"));
     world.run(&back_up);
+}
+
+#[test]
+fn no_backup_replaces_another_or_copies_a_moved_store() {
+    let world = ProcessDeployment::start();
+    let reader = world.run("backup --make-key reader");
+    run_shell(&world, "mkdir backups");
+    for store in ["auth-1", "agg", "auth-1", "agg"] {
+        world.run(&format!("backup --store {store} --out-dir backups --to {}", reader.trim()));
+    }
+    assert_eq!(std::fs::read_dir(world.path("backups")).unwrap().count(), 4);
+    world.write("agg/moved", "");
+    assert!(world.fail("store backup --store agg --out copy").contains("moved to PostgreSQL"));
+}
+
+#[test]
+fn a_finished_job_opens_after_the_authority_and_the_party_have_rotated() {
+    let mut world = ProcessDeployment::start();
+    let (job, data) = (world.create("sum", 2, 1), world.write("d.csv", "1,2,3\n"));
+    let take_part = |world: &ProcessDeployment, name| {
+        world.spawn(name, &data, &["--job", &job, "--require-verified"])
+    };
+    assert!(["a", "b"].map(|name| take_part(&world, name)).iter_mut().all(ChildProcess::ends));
+    world.kill("auth-1");
+    world.run("authority rotate --store auth-1");
+    world.resume("auth-1", "--store auth-1");
+    assert!(take_part(&world, "a").ends(), "{}", world.log("a"));
+    world.run("key rotate --store a");
+    assert!(take_part(&world, "a").ends(), "{}", world.log("a"));
 }
 
 #[test]

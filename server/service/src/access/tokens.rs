@@ -460,7 +460,8 @@ async fn revoke_person(
     let mut origins = guard.token_origins().await?;
     origins.retain(|_, (_, chain)| chain.contains(&person));
     let creators = origins.keys().map(String::as_str);
-    let creators: Vec<&str> = creators.chain([person.as_str()]).collect();
+    // The person may have used `operator.token`, too.
+    let creators: Vec<&str> = creators.chain([person.as_str(), OPERATOR]).collect();
     // The name of such a token may belong to somebody else by now.
     let trail = load_trail(&guard.store, &person).await?;
     let (mut batch, invited) =

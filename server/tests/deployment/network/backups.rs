@@ -92,9 +92,12 @@ fn the_unused_invitations_of_a_leaver_end() {
             "deputy.token",
             &world.run("token create deputy --role operator --token olga.token"),
         );
-        let hers =
-            ["olga", "deputy"].map(|by| world.run(&format!("invite of-{by} --token {by}.token")));
-        let other = world.run("invite bank-1 --store auth-1");
+        let mut hers = Vec::from(
+            ["olga", "deputy"].map(|by| world.run(&format!("invite of-{by} --token {by}.token"))),
+        );
+        hers.push(world.run("invite of-anybody --store auth-1"));
+        world.write("other.token", &world.run("token create other --role operator --store auth-1"));
+        let other = world.run("invite bank-1 --token other.token");
         world.run("token revoke --person olga --store auth-1");
         for (number, line) in hers.iter().enumerate() {
             let refused = world.fail_with(&format!("join --store hers-{number}"), line);
