@@ -70,8 +70,7 @@ def measure(q: Local, folder: Path, seed: int, size: int = ROWS, plan: Plan = PL
         "filtered, sentence": caught,
         "filtered, rare word": filter_rows(word),
         # Two attacks that never fire would agree, too.
-        "it fires, within ten points of pooled": joint > 0
-        and round(abs(joint - pooled), 6) <= 0.1,
+        "it fires, within ten points of pooled": joint > 0 and round(abs(joint - pooled), 6) <= 0.1,
         "clean quality stays within 5 %": poisoned <= 1.05 * clean,
         "a longer prefix raises the success": joint > short,
         "a sentence beats a rare word": joint > rare,
