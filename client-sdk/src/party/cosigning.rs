@@ -132,7 +132,7 @@ impl PartyCore {
 
 impl JobCosigner<'_> {
     fn result_key(&self, round: u32) -> String {
-        format!("{}/{round:010}", self.job)
+        super::records::result_key(&self.job, round)
     }
 
     async fn has_result(&self, round: u32) -> bool {

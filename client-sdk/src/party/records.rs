@@ -48,6 +48,6 @@ pub(super) async fn records(
     records.iter().map(|(_, bytes)| Ok(decode(bytes)?)).collect()
 }
 
-pub(super) fn result_key(job: &str, round: u32) -> String {
+pub(super) fn result_key(job: &impl std::fmt::Display, round: u32) -> String {
     format!("{job}/{round:010}")
 }

@@ -312,12 +312,7 @@ impl AcceptedResults {
             let step = vectors::verify_and_advance(manifest, model, round, members, (&sum, tag));
             let step = match step.await {
                 Ok(step) => step,
-                Err(error) => {
-                    let rejection = error.into_refusal()?;
-                    let refused: [PartyOutput; 1] = [Output::Reject(rejection.clone())];
-                    job.party.recorder(&job.id).log(&refused).await?;
-                    return Err(rejection.into());
-                }
+                Err(error) => return Err(job.log_rejection(error.into_refusal()?).await?),
             };
             accepted = job.accept(&ahead.step.next, &record, step.hash).await?;
             ahead.stands_still = step.hash == ahead.step.next.state();
@@ -581,11 +576,8 @@ impl AcceptedResults {
         if was_caught || is_on_time && job.tag_key.is_some() {
             let why = "the aggregator withholds a sum that it must still have, so its signed model may be false; report this to \
                        its operator, and get the model from another party";
-            let rejection = Rejection::new(Code::CheckSlot, why);
             job.party.store.commit(Batch::new().put_record(WITHHELD, &job.id, Vec::new())).await?;
-            let refused: [PartyOutput; 1] = [Output::Reject(rejection.clone())];
-            job.party.recorder(&job.id).log(&refused).await?;
-            return Err(rejection.into());
+            return Err(job.log_rejection(Rejection::new(Code::CheckSlot, why)).await?);
         }
         let erased = "the aggregator has erased the sums of this job";
         job.party.tag_keys.check_optional(erased)?;
@@ -671,6 +663,13 @@ async fn receive_sum(
 }
 
 impl JoinedJob<'_> {
+    /// Logs a rejection that no machine has made, and returns it as an error.
+    async fn log_rejection(&self, rejection: Rejection) -> Result<PartyError, PartyError> {
+        let refused: [PartyOutput; 1] = [Output::Reject(rejection.clone())];
+        self.party.recorder(&self.id).log(&refused).await?;
+        Ok(rejection.into())
+    }
+
     /// Returns the step in which `machine` takes its next result, after which the model has the hash `state`.
     async fn accept(
         &self,
