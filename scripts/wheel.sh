@@ -3,28 +3,36 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-SOURCE=$PWD/client-sdk/python
-TARGET=${CARGO_TARGET_DIR:-$PWD/target}
+TARGET=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 WHEELS=$TARGET/wheels/release
 TOOLS=$PWD/target/tools/wheel
 LIMIT=$((16 << 20))
 
 test -x "$TOOLS/bin/python" || "${PYTHON:-python3}" -m venv "$TOOLS"
-"$TOOLS/bin/pip" install --quiet --disable-pip-version-check -c "$SOURCE/tests/requirements.txt" maturin
+PATH=$TOOLS/bin:$PATH
+pip install --quiet --disable-pip-version-check -c client-sdk/python/tests/requirements.txt maturin wheel zopflipy==1.14
 
-cp LICENSE-* "$SOURCE/"
+# With similar functions side by side, the wheel is 7 % smaller. That needs LLD, which is Rust's default only on x86-64.
+order=()
+[ "$(uname -m)" != x86_64 ] || order=(-C link-arg=-Wl,--bp-compression-sort=both)
+"${CARGO:-cargo}" rustc --profile wheel --locked -p quorate-python -- "${order[@]}"
+
 rm -rf "$WHEELS"
-# Without GMP, whose licence asks more of who sends it.
-"${CARGO:-cargo}" build --profile wheel --locked -p quorate-server --no-default-features --features full
-# Packed harder than a wheel can: the package unpacks it when it is first used.
-"$TOOLS/bin/python" -c 'import lzma, sys
-filters = [{"id": lzma.FILTER_X86}, {"id": lzma.FILTER_LZMA2, "preset": 9}]
-sys.stdout.buffer.write(lzma.compress(sys.stdin.buffer.read(), filters=filters))' \
-	<"$TARGET/wheel/quorate" >"$SOURCE/python/quorate_client/_bin/quorate.xz"
-"$TOOLS/bin/maturin" build --locked --profile wheel --interpreter "$TOOLS/bin/python" \
-	--manifest-path "$SOURCE/Cargo.toml" --target-dir "$TARGET" --out "$WHEELS"
+pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --config-settings "built=$TARGET/wheel" \
+	--wheel-dir "$WHEELS" .
+glibc=$(nm --dynamic "$TARGET/wheel/lib_core.so" | grep -oP '@GLIBC_2\.\K\d+' | sort -n | tail -n 1)
+WHEEL=$WHEELS/$(wheel tags --remove --platform-tag "manylinux_2_${glibc}_$(uname -m)" "$WHEELS"/*.whl)
 
-WHEEL=$(ls "$WHEELS"/*.whl)
+echo "Compressing the wheel with Zopfli, which saves 4 %: a minute or two."
+python - "$WHEEL" <<'PYTHON'
+import io, pathlib, sys, zipfile, zopfli
+
+plain = zipfile.ZipFile(io.BytesIO(pathlib.Path(sys.argv[1]).read_bytes()))
+with zopfli.ZipFile(sys.argv[1], "w", iterations=2) as packed:
+    for entry in plain.infolist():
+        packed.writestr(entry, plain.read(entry))
+PYTHON
+
 size=$(stat -c %s "$WHEEL")
 echo "$WHEEL: $size bytes"
 [ "$size" -le $LIMIT ] || { echo "the wheel has over $LIMIT bytes" >&2; exit 1; }

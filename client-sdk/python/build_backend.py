@@ -1,7 +1,7 @@
 """Builds the package with its program from a checkout, as PEP 517 describes.
 
-maturin alone packs only the extension module. One call of cargo builds both, so the crates they share compile once.
-With the setting `built=FOLDER`, the backend packs the program and the library in that folder instead.
+The extension module contains the program's code, and `launcher.c` starts it. With the setting `built=FOLDER`, the
+backend packs the library in that folder instead of compiling it.
 """
 
 import contextlib
@@ -18,8 +18,9 @@ import maturin
 
 PACKAGE = Path(__file__).resolve().parent
 CHECKOUT = PACKAGE.parents[1]
-#: All features but paillier, which needs m4 and GMP.
-BUILD = "build --release --locked -p quorate-server -p quorate-python --no-default-features -F quorate-server/full"
+BUILD = "build --release --locked -p quorate-python"
+LIBRARY = "lib_core.so"
+MODULE = "_core.abi3.so"
 
 Settings = dict[str, str] | None
 
@@ -42,9 +43,8 @@ def build_wheel(
         package = Path(parts, "quorate_client")
         leftovers = shutil.ignore_patterns("_bin", "__pycache__", "*.so")
         shutil.copytree(PACKAGE / "python" / package.name, package, ignore=leftovers)
-        (package / "_bin").mkdir()
-        for source, target in [("quorate", "_bin/quorate"), ("lib_core.so", "_core.abi3.so")]:
-            subprocess.run(["strip", "-o", package / target, folder / source], check=True)
+        subprocess.run(["strip", "-o", package / MODULE, folder / LIBRARY], check=True)
+        _link_program(package)
         subprocess.run([sys.executable, "-m", "wheel", "pack", parts, "-d", packed], check=True)
         (wheel,) = Path(packed).iterdir()
         shutil.copy(wheel, wheel_directory)
@@ -69,7 +69,7 @@ def build_sdist(sdist_directory: str, config_settings: Settings = None) -> str:
 @contextlib.contextmanager
 def _in_package() -> Iterator[None]:
     """Prepares the folder in which maturin expects the project."""
-    missing = [tool for tool in ("cargo", "cc", "strip") if shutil.which(tool) is None]
+    missing = [tool for tool in ("cargo", "cc", "nm", "strip") if shutil.which(tool) is None]
     if missing:
         sys.exit(
             f"error: building Quorate needs {', '.join(missing)}; install Rust (https://rustup.rs) and a C compiler"
@@ -80,10 +80,24 @@ def _in_package() -> Iterator[None]:
         yield
 
 
+def _link_program(package: Path) -> None:
+    """Links the launcher with the extension module in `package`."""
+    listing = ["nm", "--dynamic", "--undefined-only", MODULE]
+    symbols = subprocess.check_output(listing, cwd=package, text=True).split()
+    of_python = [name for name in symbols if name.startswith(("Py", "_Py"))]
+    line = ["cc", "-s", "-o", "_bin/quorate", str(PACKAGE / "launcher.c"), "-L.", f"-l:{MODULE}"]
+    # Unlike RUNPATH, RPATH precedes LD_LIBRARY_PATH, where another package may have a module of this name.
+    line += ["-rdynamic", "-Wl,--disable-new-dtags,-rpath,$ORIGIN/.."]
+    line += [f"-Wl,--defsym={name}=python_is_absent" for name in of_python]
+    (package / "_bin").mkdir()
+    subprocess.run(line, cwd=package, check=True)
+
+
 def _compile() -> Path:
-    """Builds the program and the extension module, and returns their folder."""
+    """Builds the extension module, and returns its folder."""
     # Cargo reads the checkout's .cargo/config.toml only if it starts there.
     line = ["cargo", *BUILD.split(), "--message-format=json-render-diagnostics"]
     printed = subprocess.run(line, cwd=CHECKOUT, stdout=subprocess.PIPE, check=True).stdout
-    programs = (json.loads(message).get("executable") for message in printed.splitlines())
-    return Path(next(filter(None, programs))).parent
+    messages = map(json.loads, printed.splitlines())
+    files = (Path(file) for message in messages for file in message.get("filenames", []))
+    return next(file.parent for file in files if file.name == LIBRARY)

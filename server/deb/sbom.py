@@ -16,11 +16,11 @@ from notices import crates, linked, output
 
 Component = dict[str, Any]
 
-#: What a release contains, and the arguments with which cargo builds each part.
+#: What a release contains, and the crate of each part.
 PARTS = {
-    "quorate": ["-p quorate-server"],
-    "quorate-authority": ["-p quorate-authority"],
-    "quorate-client": ["-p quorate-python", "-p quorate-server --no-default-features -F full"],
+    "quorate": "quorate-server",
+    "quorate-authority": "quorate-authority",
+    "quorate-client": "quorate-python",
 }
 #: The C libraries inside crates: name, licence, and the file and pattern that give the version.
 BUNDLED = {
@@ -74,8 +74,8 @@ def main() -> None:
     known = {(crate["name"], crate["version"]): crate for crate in crates()}
     version = next(version for name, version in known if name == "quorate-server")
     parts: dict[str, list[Component]] = {}
-    for part, builds in PARTS.items():
-        names = {key for build in builds for key in linked(*build.split())}
+    for part, crate in PARTS.items():
+        names = set(linked("-p", crate))
         parts[part] = [one for key in names for one in describe_crate(known[key], checksums[key])]
     installed = {name: output("dpkg-query", "-Wf", "${Version}", name) for name in IMAGE}
     system = [describe("deb/debian", name, version) for name, version in installed.items()]

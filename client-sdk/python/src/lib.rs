@@ -13,6 +13,17 @@ mod shards;
 mod specs;
 mod waiting;
 
+/// Runs the program `quorate` for `launcher.c`, and exits. It must not call Python, which that process has not loaded.
+#[cfg(feature = "program")]
+#[unsafe(no_mangle)]
+extern "C" fn quorate_main() -> ! {
+    const PANICKED: u8 = 101;
+    let status = std::panic::catch_unwind(quorate_server::commands::internal::main).ok();
+    // An `ExitCode` does not reveal its number.
+    let number = (0..=u8::MAX).find(|number| status == Some((*number).into()));
+    std::process::exit(number.unwrap_or(PANICKED).into())
+}
+
 /// The module `quorate_client._core`.
 #[pyo3::pymodule]
 mod _core {

@@ -50,6 +50,22 @@ pub use config::expand;
 /// For the program and its tests. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    use quorate_service::commands::process::{self, ProcessKind};
+
+    /// Runs the program `quorate` on the arguments of this process, which must have only one thread so far.
+    #[must_use]
+    pub fn main() -> std::process::ExitCode {
+        let cli: super::Cli = process::parse(super::expand, describe);
+        let kind = if cli.is_service() {
+            ProcessKind::Service
+        } else if cli.is_party() {
+            ProcessKind::Party
+        } else {
+            ProcessKind::Other
+        };
+        process::run(kind, Box::pin(super::run(cli)))
+    }
+
     /// Returns the command line with its help pages laid out.
     #[must_use]
     pub fn describe() -> clap::Command {

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-import atexit
-import functools
-import hashlib
-import lzma
 import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import warnings
 from importlib.metadata import version
 from pathlib import Path
@@ -28,7 +23,7 @@ def path() -> str:
     unrelated project has a program of the same name.
     """
     chosen = os.environ.get("QUORATE_BIN")
-    found = Path(chosen) if chosen else _own(Path(__file__).parent / "_bin")
+    found = Path(chosen) if chosen else Path(__file__).parent / "_bin" / "quorate"
     if found.is_file() and os.access(found, os.X_OK):
         return str(found)
     # This package's own command would only call this function again.
@@ -114,37 +109,6 @@ def _check_status(status: int, failure: str, stderr: str) -> None:
         error = _core.Error((failure or f"quorate exited with status {status}\n{stderr}").strip())
         error.code = "CONFIG"
         raise error
-
-
-@functools.cache
-def _own(folder: Path) -> Path:
-    """Returns the package's program. Wheels contain it compressed, so the first call unpacks it into the user's
-    cache.
-    """
-    packed = folder / "quorate.xz"
-    if not packed.is_file():
-        return folder / "quorate"
-    content = packed.read_bytes()
-    name = f"quorate-{hashlib.sha256(content).hexdigest()[:32]}"
-    try:
-        cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "quorate"
-        cache.mkdir(mode=0o700, parents=True, exist_ok=True)
-        return _unpacked(content, cache / name)
-    except (OSError, RuntimeError):
-        # Nobody's home, such as that of a service: as long as this process lives.
-        folder = Path(tempfile.mkdtemp(prefix="quorate-"))
-        atexit.register(shutil.rmtree, folder, ignore_errors=True)
-        return _unpacked(content, folder / name)
-
-
-def _unpacked(content: bytes, place: Path) -> Path:
-    """Unpacks the program atomically, even if another process unpacks it at the same time."""
-    if not place.is_file():
-        with tempfile.NamedTemporaryFile(dir=place.parent, delete=False) as file:
-            file.write(lzma.decompress(content))
-        os.chmod(file.name, 0o700)
-        os.replace(file.name, place)
-    return place
 
 
 def _says(program: str) -> str:
