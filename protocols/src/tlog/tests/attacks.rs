@@ -447,10 +447,20 @@ fn a_model_file_must_hold_the_model_that_a_bank_computed() {
 }
 
 #[test]
+fn two_exports_of_one_log_prove_its_fork() {
+    let [mut one, mut other] = [honest(), honest()];
+    one.logs[FIRST].add(None, "party.removed", EntryBody::Event);
+    other.logs[FIRST].add(None, "refused", EntryBody::Event);
+    let mut exports = one.export().to_vec();
+    exports.push(other.export()[FIRST].clone());
+    assert_eq!(one.audit(&exports).report.verdict, Contradiction);
+}
+
+#[test]
 fn a_miscounted_budget_is_found() {
     let world = LoggedWorld { booked: 0, ..honest() };
     assert_damaged(E10, "1/accounts", || world.audit(&world.export()));
-    assert_lie(E10, Contradiction, |world| world.records.charges.clear());
+    assert_lie(E10, Incomplete, |world| world.records.charges.clear());
     assert_lie(E10, Contradiction, |world| {
         let set = world.freeze(1, &ALL);
         world.log_step(FIRST, world.describe(StepKind::Promise, &set).with_rho(1));
@@ -481,7 +491,7 @@ fn accounts_must_have_the_terms_of_the_manifest_and_the_rounds_of_the_log() {
 
         let mut at_bank = world.clone();
         at_bank.records.charges = charges;
-        assert_found(E10, Contradiction, || at_bank.verify());
+        assert_found(E10, Incomplete, || at_bank.verify());
     }
 }
 

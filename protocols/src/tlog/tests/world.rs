@@ -48,7 +48,7 @@ pub(super) fn cosigner_key(number: u8) -> NoteKey {
 
 /// Verifies exports that lie in the folders `0`, `1` and `2`.
 pub(super) fn audit(exports: &[ExportedFiles], policy: &LogPolicy, job: &str) -> LogAudit {
-    let exports: Vec<_> = ["0", "1", "2"].into_iter().zip(exports).collect();
+    let exports: Vec<_> = ["0", "1", "2", "3"].into_iter().zip(exports).collect();
     LogEvidence::new(&exports, policy, job).verify()
 }
 

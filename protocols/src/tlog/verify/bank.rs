@@ -50,7 +50,8 @@ impl BankRecords {
             && !rounds.is_empty()
         {
             let booked = list_charged(self.charges.get(&audit.job), noise);
-            report.require(E10, booked.is_some_and(|booked| rounds.is_subset(&booked)), || {
+            // Nobody has signed the accounts, and a restored store lacks later charges.
+            report.want(E10, booked.is_some_and(|booked| rounds.is_subset(&booked)), || {
                 format!("{name}: the accounts of {party} do not charge its released rounds as the manifest specifies")
             });
         }

@@ -54,8 +54,10 @@ impl<'a> LogEvidence<'a> {
     }
 
     fn read_logs(&self, report: &mut LogAudit) -> Vec<CheckedLog<'a>> {
+        // Two exports of one log can prove a fork.
+        let notes = self.list_folder("cosigned/").chain(self.list_folder("checkpoint"));
         let notes: Vec<CheckpointNote> =
-            self.list_folder("cosigned/").filter_map(|(.., bytes)| parse_note(bytes)).collect();
+            notes.filter_map(|(.., bytes)| parse_note(bytes)).collect();
         let mut logs: Vec<CheckedLog<'a>> = Vec::new();
         for export in self.exports {
             let Some(mut log) = CheckedLog::read(*export, self.policy, report) else { continue };
