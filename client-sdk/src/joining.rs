@@ -11,6 +11,7 @@ use quorate_protocols::continuity::follow;
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, Signed, decode, encode};
+use quorate_runtime::internal::StoreOwner;
 pub use quorate_runtime::internal::joining::{SERVICE, keep, services};
 
 use crate::caller::Subject;
@@ -51,7 +52,7 @@ pub struct JoinedDeployment {
 /// Opens a party's store. One that is older than its witness knows it is taken up, and gets new keys when the
 /// party connects: it no longer knows what it gave away.
 pub(crate) async fn open(dir: &Path, how: &StoreOptions) -> Result<Store, StoreError> {
-    match Store::open_with(dir, how).await {
+    match StoreOwner::Party.open(dir, how).await {
         Err(error @ StoreError::RolledBack(..)) => {
             tracing::warn!(%error, "replacing the keys of this store");
             Store::open_with(dir, &StoreOptions { older: true, ..how.clone() }).await

@@ -289,11 +289,12 @@ async fn a_late_party_accepts_an_early_end_only_with_all_its_tagged_results() ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_that_is_on_time_takes_no_signed_model() -> Result<()> {
+async fn a_withheld_sum_makes_no_party_take_an_unconfirmed_model() -> Result<()> {
     static LAST_SUM: OnceLock<String> = OnceLock::new();
     static SIGNED: LazyLock<TrainingGate> = LazyLock::new(TrainingGate::default);
     fn withhold(bytes: &mut [u8]) {
         hide(bytes, b"sum=true");
+        hide(bytes, b"/model/tags");
         let last = LAST_SUM.wait().as_bytes();
         if crate::sight::holds(bytes, last) {
             tokio::task::block_in_place(|| SIGNED.pass());

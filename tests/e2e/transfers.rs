@@ -154,25 +154,36 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
     for round in [0, last] {
         assert_eq!(get(&format!("results/{round}/chunks/0")).await?.code(), "SUM_ERASED");
     }
+
+    let rejoin = async |world: &Deployment, own: &str, requires: bool| {
+        unlocked(&world.config(own)?.store).await?;
+        let (party, trainer) = (world.party(own).await?, CsvTrainer::new(name(own), &files[0]));
+        party.require_verified(requires);
+        ended(vec![tokio::spawn(async move { party.run(job, trainer).await })]).await
+    };
+    let tags = reqwest::get(format!("{url}/model/tags")).await?.bytes().await?;
+    assert_eq!(tags[..16], tags[16..]);
+    let key = |party: &str| format!("{job}/{party}");
+    let wrong = Batch::new().put_record("model-tag", &key("p1"), vec![7; 16]);
+    for lie in [Batch::new().del_records("model-tag", ""), wrong] {
+        world.aggregator.restart_after(lie).await?;
+        let why = rejoin(&world, "p0", false).await.err().context("an unconfirmed model")?;
+        assert!(why.to_string().contains("no party has confirmed"), "{why}");
+    }
+    world
+        .aggregator
+        .restart_after(Batch::new().put_record("model-tag", &key("p2"), tags[..16].to_vec()))
+        .await?;
     // The second start finds the model in the party's own store.
     for _ in 0..2 {
-        let (party, trainer) = (world.party("p0").await?, CsvTrainer::new(name("p0"), &files[0]));
-        let returned = tokio::spawn(async move { party.run(job, trainer).await });
-        assert_eq!(ended(vec![returned]).await?, computed);
+        assert_eq!(rejoin(&world, "p0", true).await?, computed);
     }
 
-    // Nothing vouches for the signed model at a party that has no trace of an upload.
     let folder = world.config("p1")?.store;
     unlocked(&folder).await?;
     let store = Store::open(&folder).await?;
     store.commit(Batch::new().del_job(&job.to_string())).await?;
     store.close().await;
-    for (own, words) in [("p0", "--require-verified"), ("p1", "knows nothing"), ("p3", "erased")] {
-        let party = world.party(own).await?;
-        party.require_verified(own == "p0");
-        let refused = party.run(job, CsvTrainer::new(name(own), &files[1])).await;
-        let why = refused.err().context(own)?.to_string();
-        assert!(why.contains(words), "{own}: {why}");
-    }
+    assert_eq!(rejoin(&world, "p1", true).await?, computed);
     Ok(())
 }

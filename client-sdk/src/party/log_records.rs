@@ -18,7 +18,7 @@ use quorate_protocols::wire::{Name, Signed, decode, decode_own};
 use serde::{Deserialize, Serialize};
 
 use super::PartyError;
-use super::records::{MACHINE, RESULT};
+use super::records::{MACHINE, RESULT, result_key};
 use super::sums::SIGNED_MODEL;
 use super::totals::VERIFIED;
 use crate::accountant::JOB_CHARGES;
@@ -95,7 +95,7 @@ async fn read_confirmed(dir: &Path, job: &str, wants_models: bool) -> Result<Str
             continue;
         }
         let records =
-            (0..machine.next_round()).map_while(|round| results.get(&format!("{id}/{round:010}")));
+            (0..machine.next_round()).map_while(|round| results.get(&result_key(&id, round)));
         let accepted = records
             .map(|record| decode(record))
             .collect::<Result<Vec<Signed<ResultRecord>>, _>>()?;

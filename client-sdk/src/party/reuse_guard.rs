@@ -231,7 +231,7 @@ impl JoinedJob<'_> {
 
     /// Sends what [`RoundPartyEvent::Summed`] left, for as long as the others are waited for.
     pub(super) async fn send_summed(&mut self, summed: &Message) -> Result<bool, PartyError> {
-        let tag = self.vouch().map(|tag| format!("?tag={}", hex::encode(tag.to_bytes())));
+        let tag = self.vouch().await?.map(|tag| format!("?tag={}", hex::encode(tag.to_bytes())));
         let url = format!("{}/parties{}", self.party.job_url(&self.hash), tag.unwrap_or_default());
         let ask = Ask::post(url, summed.to_wire());
         match self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {

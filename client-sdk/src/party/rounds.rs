@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use zeroize::Zeroizing;
 
-use super::records::{MACHINE, RESULT, kept, sum_space};
+use super::records::{MACHINE, RESULT, kept, result_key, sum_space};
 use super::run::JobRun;
 use super::{Finished, Party, PartyCore, PartyError, PartyEvent, SumResult};
 use crate::blob::BlobReader;
@@ -183,6 +183,7 @@ impl Party {
             )
         })?;
         let Some(last) = machine.next_round().checked_sub(1) else { return Ok(None) };
+        inner.check_stored_totals(&id, machine.manifest()).await?;
         let mut values = vec![0.0; dim];
         let mean = StoredRound::load(inner, machine.manifest(), last).await?;
         let mean = mean.means(machine.manifest(), &mut values).await?;
@@ -199,7 +200,7 @@ struct StoredRound {
 impl StoredRound {
     async fn load(party: &PartyCore, manifest: &Manifest, round: u32) -> Result<Self, PartyError> {
         let job = manifest.hash().to_string();
-        let record = party.store.require_record(RESULT, &format!("{job}/{round:010}")).await?;
+        let record = party.store.require_record(RESULT, &result_key(&job, round)).await?;
         let record: Signed<ResultRecord> = decode(&record)?;
         let space = sum_space(&job, round);
         let sum = kept(party, &space, &space).await?;

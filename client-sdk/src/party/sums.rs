@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
 use super::records::{BULK, GARBAGE, RESULT, kept, records, sum_space};
-use super::totals::{UNTAGGED, VERIFIED};
+use super::totals::{DOUBTED, UNTAGGED, VERIFIED};
 use super::{PartyError, PartyEvent, SumResult};
 use crate::api::{
     FinalModel, Hex32, MAX_FINAL_MODEL_BYTES, MAX_VIEW_RESULTS, PartyView, ViewQuery,
@@ -37,10 +37,6 @@ use crate::vectors::{self, bulk_info, load_state, store_job_state};
 pub(super) const SIGNED_MODEL: &str = "signed-model";
 /// Kind of the empty records of jobs that ended early because their model came back, by job.
 pub(super) const CONVERGED: &str = "job-converged";
-/// Kind of the empty records of jobs in which the aggregator withheld a sum, so that a restart does not excuse it.
-const WITHHELD: &str = "sum-withheld";
-/// Half the time for which an aggregator keeps the sums of an ended job for its members.
-const KEPT_MS: u64 = 300_000;
 
 /// A long sum that follows a view in the same response and was not read yet.
 #[derive(Default)]
@@ -64,6 +60,8 @@ struct Ahead {
     events: Vec<PartyEvent>,
     has_warned: bool,
     stands_still: bool,
+    /// Whether sums may be skipped, once that is known. Only if tags are required have the later members verified them.
+    may_skip: Option<bool>,
 }
 
 /// The results that a party has accepted, and the model that follows from them.
@@ -80,8 +78,6 @@ pub(super) struct AcceptedResults {
     has_warned: bool,
     /// Whether the last result of this run has left the model as it was.
     stands_still: bool,
-    /// When this run last saw the job running.
-    running_ms: Option<u64>,
     /// Hears how many rounds' results are stored.
     pub(super) told: Option<watch::Sender<u32>>,
     pace: Pace,
@@ -98,7 +94,6 @@ impl AcceptedResults {
             tags: BTreeMap::new(),
             has_warned: false,
             stands_still: false,
-            running_ms: None,
             told: None,
             pace: Pace::default(),
         };
@@ -164,9 +159,6 @@ impl AcceptedResults {
             let round = record.peek().map_err(|e| bad(&e))?.round;
             self.tags.extend(tag.map(|tag| (round, tag)));
         }
-        if view.outcome.is_none() {
-            self.running_ms = Some(sent);
-        }
         job.party.check_clock(AGGREGATOR, sent, view.now_ms);
         if let Some(last) = view.results.last().filter(|_| !sum.is_empty()) {
             let of = last.peek().map_err(|e| bad(&e))?.sum;
@@ -207,6 +199,7 @@ impl AcceptedResults {
             events: Vec::new(),
             has_warned: self.has_warned,
             stands_still: false,
+            may_skip: None,
         };
         let mut held: Option<Signed<ResultRecord>> = None;
         loop {
@@ -293,7 +286,7 @@ impl AcceptedResults {
         let mut accepted = job.accept(&ahead.step.next, &record, Hash([0; 32])).await?;
         let round = fields.round;
         let (members, purpose) = (fields.members.len(), job.manifest.workload.purpose(round));
-        let (mut advanced, mut batch, mut warns) = (None, Batch::new(), false);
+        let (mut advanced, mut batch, mut warning) = (None, Batch::new(), None);
         let workload = &job.manifest.workload;
         if round == 0 && job.tag_key.is_some() {
             batch = batch.put_record(VERIFIED, &job.id, Vec::new());
@@ -303,11 +296,22 @@ impl AcceptedResults {
             && !newest
             && !workload.needs_every_sum()
             && workload.model_round(round.saturating_add(1)) != round;
-        if !passed_over {
+        if passed_over && ahead.may_skip.is_none() {
+            ahead.may_skip = Some(job.tag_key.is_none() || job.requires_tags().await?);
+        }
+        if !passed_over || ahead.may_skip == Some(false) {
             let (manifest, model) = (&job.manifest, &ahead.model);
             let tag = self.begin_check(job, &ahead.step.next, &fields).await?;
-            let is_unverified = tag.is_none() && manifest.allows_tags();
-            (warns, ahead.has_warned) = (is_unverified && !ahead.has_warned, is_unverified);
+            let unverified = match &tag {
+                Some(tag) if tag.is_doubted() => {
+                    job.party.tag_keys.check_optional(DOUBTED)?;
+                    Some((DOUBTED, "compare the result's hash with another party's"))
+                }
+                None if manifest.allows_tags() => Some((UNTAGGED, "upgrade all roles")),
+                _ => None,
+            };
+            (warning, ahead.has_warned) =
+                (unverified.filter(|_| !ahead.has_warned), unverified.is_some());
             let sum = self.fetch_sum(job, round, &fields.sum).await?;
             let step = vectors::verify_and_advance(manifest, model, round, members, (&sum, tag));
             let step = match step.await {
@@ -335,8 +339,8 @@ impl AcceptedResults {
             };
             advanced = Some(step);
         }
-        if warns {
-            batch = batch.and(job.log_unverified(round, UNTAGGED));
+        if let Some((why, _)) = warning {
+            batch = batch.and(job.log_unverified(round, why));
         }
         let batch = batch.put_record(RESULT, &job.result_key(round), encode(&record));
         ahead.step = ahead.step.then(accepted.with_rows(batch));
@@ -350,9 +354,9 @@ impl AcceptedResults {
             loss: advanced.as_ref().and_then(|step| step.loss),
             state: advanced.as_ref().map(|step| step.hash.into()),
         });
-        if warns {
+        if let Some((why, remedy)) = warning {
             let detail = format!(
-                "this party cannot verify the totals from round {round} on, because {UNTAGGED}; upgrade all roles"
+                "this party cannot verify the totals from round {round} on, because {why}; {remedy}"
             );
             ahead.events.push(PartyEvent::DataNote { detail });
         }
@@ -507,8 +511,11 @@ impl AcceptedResults {
         }
         let (results, holder) = (next as usize, Some(job.party.name.clone()));
         let query = ViewQuery { results, open: None, key: job.key, holder, wait_ms: 0 };
-        let ask = Ask::view_with_sum(format!("{}/view", job.party.job_url(&job.hash)), query);
-        // Without this confirmation the aggregator erases the sums a few minutes later.
+        let tag =
+            job.tag_model().await?.map(|tag| format!("?model_tag={}", hex::encode(tag.to_bytes())));
+        let url = format!("{}/view{}", job.party.job_url(&job.hash), tag.unwrap_or_default());
+        let ask = Ask::view_with_sum(url, query);
+        // The confirmation of any other party lets the aggregator erase the sums a few minutes later.
         if let Err(error) = job.party.http.once(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             tracing::debug!(%error, "the end of the job was not confirmed");
         }
@@ -531,7 +538,7 @@ impl AcceptedResults {
     }
 
     /// Recovers from `error` if the job has ended and its sums are erased: checks the remaining result records, and stores the
-    /// model that the aggregator has signed. Otherwise returns `error`.
+    /// model that the aggregator has signed and another party has confirmed. Otherwise returns `error`.
     ///
     /// # Security
     /// The same commit closes the job for good, so this party never computes anything from its rows and that model for others.
@@ -546,6 +553,8 @@ impl AcceptedResults {
         if !is_gone || !job.manifest.workload.erases_sums() || self.has_signed_model {
             return Err(error);
         }
+        // After a restart, this is the first step that needs the key.
+        job.load_tag_key().await?;
         let ask = Ask::get(format!("{}/model", job.party.job_url(&job.hash)));
         let mut attempt = 1;
         let (signed, model) = loop {
@@ -558,7 +567,7 @@ impl AcceptedResults {
                 verified => break verified?,
             }
         };
-        let (step, head, is_member) = self.link_remaining(job, signed.result, model.hash()).await?;
+        let (step, head) = self.link_remaining(job, signed.result, model.hash()).await?;
         // A party that has all results has computed the hash of this model itself.
         if head != signed.result
             || step.next.state() != model.hash()
@@ -567,23 +576,12 @@ impl AcceptedResults {
             let why = "the signed model does not continue the results that this party has checked";
             return Err(Rejection::new(Code::OutOfOrder, why).into());
         }
-        if !is_member && job.tag_key.is_some() {
-            return Err(error);
-        }
-        let is_on_time =
-            self.running_ms.is_some_and(|seen| now_ms().saturating_sub(seen) < KEPT_MS);
-        let was_caught = job.party.store.get_record(WITHHELD, &job.id).await?.is_some();
-        if was_caught || is_on_time && job.tag_key.is_some() {
-            let why = "the aggregator withholds a sum that it must still have, so its signed model may be false; report this to \
-                       its operator, and get the model from another party";
-            job.party.store.commit(Batch::new().put_record(WITHHELD, &job.id, Vec::new())).await?;
-            return Err(job.log_rejection(Rejection::new(Code::CheckSlot, why)).await?);
-        }
-        let erased = "the aggregator has erased the sums of this job";
-        job.party.tag_keys.check_optional(erased)?;
         let (model, next) = (Arc::new(model), step.next.next_round());
-        let unverified = job.log_unverified(job.machine.next_round(), erased);
-        let mut batch = self.store_model(job, unverified, next, &model).await?;
+        let verdict = match next == job.machine.next_round() {
+            true => Batch::new(),
+            false => job.check_model_tags(head, model.hash()).await?,
+        };
+        let mut batch = self.store_model(job, verdict, next, &model).await?;
         for round in self.stored_model..next {
             batch = job.discard(batch, &job.round_space(round))?;
             batch = job.discard(batch, &sum_space(&job.id, round))?;
@@ -594,46 +592,26 @@ impl AcceptedResults {
         let step = step.with_rows(batch.put_record(SIGNED_MODEL, &job.id, Vec::new()));
         job.machine.apply(job.party.recorder(&job.id), step.urgent()).await?;
         (self.model, self.stored_model, self.has_signed_model) = (model, next, true);
-        let detail = "the job has ended and its sums are erased, so this party took the model that the aggregator signed \
-                      instead of recomputing and verifying it";
-        job.party.report(&PartyEvent::DataNote { detail: detail.to_owned() });
         job.erase_garbage().await
     }
 
     /// Checks all result records that this party lacks, without their sums. `state` is the hash of the model after the record
-    /// `last`. Returns the step, the hash of the newest record, and whether this party is a member of a new record.
+    /// `last`. Returns the step and the hash of the newest record.
     async fn link_remaining(
         &mut self,
         job: &mut JoinedJob<'_>,
         last: Hash,
         state: Hash,
-    ) -> Result<(RoleStep<PartyJob>, Hash, bool), PartyError> {
+    ) -> Result<(RoleStep<PartyJob>, Hash), PartyError> {
         let mut step = RoleStep::empty(PartyJob::clone(&job.machine));
-        let (mut head, mut is_member) = (Hash([0; 32]), false);
         // A record that is not written yet is not the last one, because the sum of a later round was missed.
-        if let Some(round) = job.machine.next_round().checked_sub(1)
-            && let Some(record) = job.party.store.get_record(RESULT, &job.result_key(round)).await?
-        {
-            let record: Signed<ResultRecord> = decode(&record)?;
-            head = record.verify(&job.manifest.aggregator)?.hash();
-        }
+        let mut head = job.load_last_result().await?.unwrap_or(Hash([0; 32]));
         while head != last {
             let round = step.next.next_round();
             let view = self.view(job, round, None, 0).await?;
             for record in view.results {
                 let fields = record.verify(&job.manifest.aggregator)?;
                 head = fields.hash();
-                let is_listed = fields.members.contains(&job.party.name);
-                if is_listed && step.next.entered() != Some(fields.label) {
-                    let why = format!(
-                        "the aggregator lists this party in round {}, of which its store knows nothing, so the signed model may \
-                         be false; get the model from another party",
-                        fields.round
-                    );
-                    return Err(Rejection::new(Code::CheckSlot, why).into());
-                }
-                // All sums of trees have the same members, whatever the aggregator lists later.
-                is_member |= is_listed || job.machine.has_opened_sum();
                 let row = encode(&record);
                 let row = Batch::new().put_record(RESULT, &job.result_key(fields.round), row);
                 let state = if head == last { state } else { Hash([0; 32]) };
@@ -644,7 +622,7 @@ impl AcceptedResults {
                 break;
             }
         }
-        Ok((step, head, is_member))
+        Ok((step, head))
     }
 }
 
@@ -663,8 +641,19 @@ async fn receive_sum(
 }
 
 impl JoinedJob<'_> {
+    /// Returns the hash of the last accepted result, if its record is written.
+    pub(super) async fn load_last_result(&self) -> Result<Option<Hash>, PartyError> {
+        let Some(round) = self.machine.next_round().checked_sub(1) else { return Ok(None) };
+        let record = self.party.store.get_record(RESULT, &self.result_key(round)).await?;
+        let Some(record) = record else { return Ok(None) };
+        Ok(Some(decode::<Signed<ResultRecord>>(&record)?.verify(&self.manifest.aggregator)?.hash()))
+    }
+
     /// Logs a rejection that no machine has made, and returns it as an error.
-    async fn log_rejection(&self, rejection: Rejection) -> Result<PartyError, PartyError> {
+    pub(super) async fn log_rejection(
+        &self,
+        rejection: Rejection,
+    ) -> Result<PartyError, PartyError> {
         let refused: [PartyOutput; 1] = [Output::Reject(rejection.clone())];
         self.party.recorder(&self.id).log(&refused).await?;
         Ok(rejection.into())

@@ -15,9 +15,12 @@ use quorate_crypto::tag::{Polynomial, Tag, TagKey};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::round::totals::{TagKeyShare, TaggedSum, announce_key, vouch};
-use quorate_protocols::wire::{Signed, decode};
+use quorate_protocols::round::totals::{
+    TagKeyShare, TaggedSum, announce_key, confirm_model, doubt, vouch,
+};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
 
+use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
 use super::records::{RESULT, result_key};
 use super::sums::CONVERGED;
@@ -31,6 +34,9 @@ use crate::transport::{Ask, CallError};
 /// Why a round of a job that allows tags has none.
 pub(super) const UNTAGGED: &str =
     "a party or service runs a version before 0.5.0, or the aggregator claims so";
+/// Why an adopted result is not verified.
+pub(super) const DOUBTED: &str =
+    "the job reuses the sum of an earlier job, which no party has verified";
 
 /// Kind of the empty records of the jobs in which this party has verified every total that it used, by job.
 pub(super) const VERIFIED: &str = "totals-verified";
@@ -109,6 +115,26 @@ impl PartyCore {
         Ok(key)
     }
 
+    async fn has_verified(&self, job: &str) -> Result<bool, PartyError> {
+        Ok(self.store.get_record(VERIFIED, job).await?.is_some())
+    }
+
+    /// Warns if the stored results rest on an unverified total, or rejects them if the owner requires verification.
+    pub(super) async fn check_stored_totals(
+        &self,
+        job: &str,
+        manifest: &Manifest,
+    ) -> Result<(), PartyError> {
+        self.tag_keys.check(manifest)?;
+        if manifest.allows_tags() && !self.has_verified(job).await? {
+            let why = "this job's results rest on a total that the party took without verifying it";
+            self.tag_keys.check_optional(why)?;
+            let detail = format!("{why}; compare the result's hash with another party's");
+            self.report(&PartyEvent::DataNote { detail });
+        }
+        Ok(())
+    }
+
     /// Returns whether this party has stored a job's last result.
     pub(super) async fn has_completed(
         &self,
@@ -172,40 +198,80 @@ impl JoinedJob<'_> {
         Ok(())
     }
 
-    /// Warns if the stored results rest on an unverified total, or rejects them if the owner requires verification.
+    /// As [`PartyCore::check_stored_totals`], if there is a result.
     pub(super) async fn check_stored_totals(&self) -> Result<(), PartyError> {
-        if self.manifest.allows_tags()
-            && self.machine.next_round() > 0
-            && self.party.store.get_record(VERIFIED, &self.id).await?.is_none()
-        {
-            let why = "this job's results rest on a total that the party took without verifying it";
-            self.party.tag_keys.check_optional(why)?;
-            let detail = format!("{why}; compare the result's hash with another party's");
-            self.party.report(&PartyEvent::DataNote { detail });
+        match self.machine.next_round() {
+            0 => Ok(()),
+            _ => self.party.check_stored_totals(&self.id, &self.manifest).await,
         }
-        Ok(())
     }
 
     /// Rejects an attempt or a total without a tag, unless some role may be too old for tags (P17).
     pub(super) async fn check_may_lack_tags(&self, round: u32) -> Result<(), PartyError> {
+        self.party.tag_keys.check_optional(UNTAGGED)?;
+        if self.requires_tags().await? {
+            let why = format!(
+                "round {round} has no tag, although the authorities know that all roles can tag, so its total may be false; \
+                 report this to the aggregator's operator"
+            );
+            return Err(Rejection::new(Code::CheckSlot, why).into());
+        }
+        Ok(())
+    }
+
+    /// Returns whether all authorities know that all roles can tag.
+    pub(super) async fn requires_tags(&self) -> Result<bool, PartyError> {
         let Self { party, manifest, .. } = self;
-        party.tag_keys.check_optional(UNTAGGED)?;
         if self.tag_key.is_none() || self.may_lack_tags.load(Ordering::Relaxed) {
-            return Ok(());
+            return Ok(false);
         }
         // An old party may have enrolled since this party fetched its key.
         if let Some(shares) = Box::pin(party.fetch_shares(&self.hash, manifest)).await? {
             TagKeyShare::combine(manifest, (&party.keys.identity, &party.entry), &shares)?;
             if shares.iter().all(|share| share.peek().is_ok_and(|own| own.requires_tags)) {
-                let why = format!(
-                    "round {round} has no tag, although the authorities know that all roles can tag, so its total may be false; \
-                     report this to the aggregator's operator"
-                );
-                return Err(Rejection::new(Code::CheckSlot, why).into());
+                return Ok(true);
             }
         }
         self.may_lack_tags.store(true, Ordering::Relaxed);
-        Ok(())
+        Ok(false)
+    }
+
+    /// Returns this party's tag for its model, if that model rests only on verified totals.
+    pub(super) async fn tag_model(&mut self) -> Result<Option<Tag>, PartyError> {
+        let Some(key) = self.tag_key.clone() else { return Ok(None) };
+        self.machine.flush(self.party.recorder(&self.id), Batch::new()).await?;
+        let is_verified = self.party.has_verified(&self.id).await?;
+        let last = self.load_last_result().await?.filter(|_| is_verified);
+        Ok(last.map(|last| confirm_model(&key, last, self.machine.state())))
+    }
+
+    /// Rejects a signed model that no party has confirmed, unless the job may lack tags. Returns the writes that record which.
+    pub(super) async fn check_model_tags(
+        &self,
+        last: Hash,
+        model: Hash,
+    ) -> Result<Batch, PartyError> {
+        if let Some(key) = &self.tag_key {
+            let ask = Ask::get(format!("{}/model/tags", self.party.job_url(&self.hash)));
+            let tags = match self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
+                Err(CallError::Refused { status: 404, .. }) => Default::default(),
+                tags => tags?,
+            };
+            let expected = confirm_model(key, last, model);
+            if tags.as_chunks().0.iter().any(|tag| Tag::from(*tag).ct_eq(expected)) {
+                return Ok(Batch::new().put_record(VERIFIED, &self.id, Vec::new()));
+            }
+        }
+        let why = "the aggregator has erased the sums of this job, and no party has confirmed the model that it signed";
+        self.party.tag_keys.check_optional(why)?;
+        if self.requires_tags().await? {
+            let why =
+                format!("{why}; report this to its operator, and get the model from another party");
+            return Err(self.log_rejection(Rejection::new(Code::CheckSlot, why)).await?);
+        }
+        let detail = format!("{why}; compare the result's hash with another party's");
+        self.party.report(&PartyEvent::DataNote { detail });
+        Ok(self.log_unverified(self.machine.next_round(), why))
     }
 
     /// Returns the polynomial for the tag of a plaintext of `len` bytes, if its attempt is tagged.
@@ -227,9 +293,15 @@ impl JoinedJob<'_> {
     }
 
     /// Returns this party's tag for the earlier sum that it names in a tagged attempt.
-    pub(super) fn vouch(&self) -> Option<Tag> {
-        let (key, (previous, label)) = (self.tag_key.as_ref()?, self.machine.tagged_attempt()?);
-        Some(vouch(key, (previous, &label), self.machine.earlier()?, self.machine.name()))
+    pub(super) async fn vouch(&self) -> Result<Option<Tag>, PartyError> {
+        let (Some(key), Some((previous, label)), Some(earlier)) =
+            (&self.tag_key, self.machine.tagged_attempt(), self.machine.earlier())
+        else {
+            return Ok(None);
+        };
+        let tag = vouch(key, (previous, &label), earlier, self.machine.name());
+        let is_verified = self.party.has_verified(&earlier.manifest.to_string()).await?;
+        Ok(Some(if is_verified { tag } else { tag + doubt(key, &label, earlier) }))
     }
 
     /// Returns the writes that say that the totals from `round` on are not verified.

@@ -221,11 +221,30 @@ pub fn vouch(
     key.derive(&hash_parts("quorate/tag-adoption/1", &parts))
 }
 
+/// Returns what a party adds to its [`vouch`] if it has not verified the earlier sum.
+///
+/// # Security
+/// Only a party that vouches both with and without it reveals this offset, and that party has verified the sum.
+#[must_use]
+pub fn doubt(key: &TagKey, label: &Label, earlier: &ResultRecord) -> Tag {
+    key.derive(&hash_parts(
+        "quorate/tag-doubt/1",
+        &[&label.0, &encode(&(&earlier.members, &earlier.sum))],
+    ))
+}
+
+/// Returns the tag with which a party confirms that `model` follows from verified totals, up to the result `last`.
+#[must_use]
+pub fn confirm_model(key: &TagKey, last: Hash, model: Hash) -> Tag {
+    key.derive(&hash_parts("quorate/tag-model/1", &[&last.0, &model.0]))
+}
+
 /// A party's check of one result against its tag (P16).
 pub struct SumCheck {
     polynomial: Polynomial,
     tag: Tag,
     is_adopted: bool,
+    is_doubted: bool,
     round: u32,
 }
 
@@ -236,10 +255,27 @@ impl SumCheck {
         let ResultRecord { round, previous, label, members, .. } = record;
         let terms = TaggedSum { previous: *previous, label: *label, len: record.sum.len };
         let masks = members.iter().map(|party| terms.mask(key, party)).sum();
-        let vouched: Tag =
+        let mut vouched: Tag =
             members.iter().map(|party| vouch(key, (*previous, label), record, party)).sum();
-        let is_adopted = vouched.ct_eq(tag);
-        Self { polynomial: terms.begin(manifest, key, masks), tag, is_adopted, round: *round }
+        let (offset, mut is_adopted) = (doubt(key, label, record), vouched.ct_eq(tag));
+        for _ in members {
+            vouched = vouched + offset;
+            is_adopted |= vouched.ct_eq(tag);
+        }
+        let is_doubted = vouched.ct_eq(tag);
+        Self {
+            polynomial: terms.begin(manifest, key, masks),
+            tag,
+            is_adopted,
+            is_doubted,
+            round: *round,
+        }
+    }
+
+    /// Returns whether the result adopts a sum that none of its members has verified.
+    #[must_use]
+    pub const fn is_doubted(&self) -> bool {
+        self.is_doubted
     }
 
     /// Takes the next bytes of the sum that the record names.

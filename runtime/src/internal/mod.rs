@@ -9,6 +9,12 @@ pub use throttle::ThrottledMessage;
 
 pub use crate::accountant::limit::{BUDGET_LIMIT, fix_limit, list_limits, open_accountant};
 pub use crate::services::proxy::FORWARD_PROXY;
+pub use crate::store::internal::{
+    claim_token, find_orphaned_token, has_copied_token, has_terms, may_hold_guard,
+    note_first_location, read_page,
+};
+pub use crate::store::owner::StoreOwner;
+pub use crate::store::seal::FirstSealing;
 pub use crate::store::snapshot::StoreSnapshot;
 pub use crate::store::standby::Standby;
 #[cfg(feature = "shared")]

@@ -189,6 +189,7 @@ impl Store {
     }
 
     async fn complete_copy(self) -> Result<(), StoreError> {
+        super::internal::note_first_location(&self).await?;
         self.commit(Batch::new().del_record(COPYING, "")).await?;
         self.close().await;
         Ok(())

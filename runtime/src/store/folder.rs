@@ -10,8 +10,8 @@ use sqlx::{Connection as _, SqliteConnection};
 
 use super::audit_log::{AuditEntry, AuditRow, logged};
 use super::{
-    BLOBS, BUSY, DATABASE, MOVED, StoreError, TERM_FILE, blocking, from_db, location, make_dir,
-    open_private, sync_dir, to_db,
+    BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, location, make_dir, open_private,
+    sync_dir, to_db,
 };
 use crate::clock::os_rng;
 
@@ -61,35 +61,6 @@ pub async fn is_of_aggregator(dir: &Path) -> Result<bool, StoreError> {
 #[must_use]
 pub fn is_embedded(dir: &Path) -> bool {
     dir.join(DATABASE).is_file() && !dir.join(MOVED).exists()
-}
-
-/// Returns the operator's token of a service that has used `dir`, if the folder has no database.
-#[doc(hidden)]
-#[must_use]
-pub fn find_orphaned_token(dir: &Path) -> Option<PathBuf> {
-    let has_rows = fs::metadata(dir.join(DATABASE)).is_ok_and(|own| own.len() > 0);
-    Some(dir.join("operator.token")).filter(|token| !has_rows && token.exists())
-}
-
-/// Returns whether `dir` belongs to an authority whose rows are in PostgreSQL.
-#[doc(hidden)]
-#[must_use]
-pub fn has_terms(dir: &Path) -> bool {
-    dir.join(TERM_FILE).exists()
-}
-
-/// As [`records`], for the next few records behind the key `after`.
-#[doc(hidden)]
-pub async fn read_page(
-    dir: &Path,
-    kind: &str,
-    after: &str,
-) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
-    let sql = "SELECT key, value FROM records WHERE kind = $1 AND key > $2 ORDER BY key LIMIT 64";
-    let mut db = connect(dir, true).await?;
-    let rows = sqlx::query_as(sql).bind(kind).bind(after).fetch_all(&mut db).await?;
-    db.close().await?;
-    Ok(rows)
 }
 
 /// Returns at most `limit` audit events with numbers above `seq`, oldest first. The store needs no key for this.
@@ -322,7 +293,7 @@ async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> 
     .await
 }
 
-async fn connect(dir: &Path, read_only: bool) -> Result<SqliteConnection, StoreError> {
+pub(super) async fn connect(dir: &Path, read_only: bool) -> Result<SqliteConnection, StoreError> {
     let options = SqliteConnectOptions::new().filename(dir.join(DATABASE)).read_only(read_only);
     Ok(SqliteConnection::connect_with(&options.busy_timeout(BUSY)).await?)
 }

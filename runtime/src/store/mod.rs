@@ -41,6 +41,7 @@ mod db;
 mod fenced;
 pub mod folder;
 mod inputs;
+pub(crate) mod internal;
 mod leaves;
 mod location;
 mod long;
@@ -48,6 +49,7 @@ mod machines;
 #[cfg(feature = "shared")]
 mod marks;
 mod modes;
+pub(crate) mod owner;
 #[cfg(feature = "shared")]
 mod pairing;
 mod records;
@@ -55,7 +57,7 @@ mod rollback_guard;
 #[cfg(feature = "shared")]
 mod s3_client;
 mod script;
-mod seal;
+pub(crate) mod seal;
 #[cfg(feature = "shared")]
 mod shared;
 pub(crate) mod snapshot;
@@ -70,7 +72,7 @@ mod timeline;
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -102,6 +104,8 @@ pub use shared::{Leases, Places, Turn};
 pub const DATABASE: &str = "store.sqlite";
 /// Folder of the chunks inside the store's folder.
 const BLOBS: &str = "blobs";
+/// File that the process of a store locks.
+const LOCK: &str = "lock";
 /// File that says that the store's rows were moved into a shared one.
 const MOVED: &str = "moved";
 /// File of an authority whose rows are in PostgreSQL, with the last commit that it knows.
@@ -129,6 +133,9 @@ pub enum StoreError {
     /// Another process, or another handle of this one, has the folder open.
     #[error("{} is in use by another process; stop that process, or give another role its own --store. One party takes part in several jobs with --auto-join --jobs N", .0.display())]
     Locked(PathBuf),
+    /// The store belongs to another role.
+    #[error("{} belongs to {}; give each role its own --store", .0.display(), .1)]
+    OtherRole(PathBuf, &'static str),
     /// Other users can read the store, and its modes cannot be changed.
     #[error(
         "other users can read {}: run `chmod go= {}` as its owner, or move the store to a file \
@@ -376,6 +383,8 @@ struct StoreState {
     blobs: Blobs,
     dir: PathBuf,
     key: Option<StoreKey>,
+    /// Whether the store is not sealed, and its key may not seal it.
+    ignores_key: AtomicBool,
     witness: OnceLock<rollback_guard::RollbackGuard>,
     superseded: watch::Sender<bool>,
     /// Whether audit events get entries in a verifiable log.
@@ -402,6 +411,14 @@ impl Store {
     /// As [`Store::open`]; [`StoreError::Sealed`] without the right key; [`StoreError::NoWitness`],
     /// [`StoreError::RolledBack`].
     pub async fn open_with(dir: &Path, how: &StoreOptions) -> Result<Self, StoreError> {
+        Self::open_for(None, dir, how).await
+    }
+
+    async fn open_for(
+        owner: Option<owner::StoreOwner>,
+        dir: &Path,
+        how: &StoreOptions,
+    ) -> Result<Self, StoreError> {
         let path = dir.to_owned();
         #[cfg(feature = "shared")]
         if let Some(places) = &how.shared {
@@ -436,6 +453,9 @@ impl Store {
         // A process killed between the write and the sync of a commit leaves one that is visible
         // now and gone after a later loss of power: nothing may be done on the strength of it.
         store.scrub().await?;
+        if let Some(owner) = owner {
+            owner.check(&store).await?;
+        }
         store.detect_log().await?;
         store.seal_all().await?;
         store.attend(how.witness.as_deref(), how.older).await?;
@@ -452,6 +472,7 @@ impl Store {
             blobs,
             dir,
             key,
+            ignores_key: AtomicBool::new(false),
             witness: rollback_guard,
             superseded,
             has_log: AtomicBool::new(false),
@@ -575,7 +596,7 @@ impl Store {
     }
 
     fn key(&self) -> Option<&StoreKey> {
-        self.inner.key.as_ref()
+        self.inner.key.as_ref().filter(|_| !self.inner.ignores_key.load(Ordering::Relaxed))
     }
 }
 
@@ -600,7 +621,7 @@ async fn connect(options: SqliteConnectOptions) -> Result<SqliteConnection, Stor
 fn prepare(dir: &Path, embedded: bool) -> Result<(PathBuf, File), StoreError> {
     make_dir(dir)?;
     let dir = dir.canonicalize().map_err(StoreError::io(dir))?;
-    let path = dir.join("lock");
+    let path = dir.join(LOCK);
     let lock = open_private(&path)?;
     match lock.try_lock() {
         Ok(()) => {}
@@ -612,7 +633,7 @@ fn prepare(dir: &Path, embedded: bool) -> Result<(PathBuf, File), StoreError> {
         if moved || (dir.join(TERM_FILE).exists() && !dir.join(DATABASE).exists()) {
             return Err(StoreError::Moved(dir));
         }
-        if folder::find_orphaned_token(&dir).is_some() {
+        if internal::find_orphaned_token(&dir).is_some() {
             return Err(StoreError::Lost(dir));
         }
         // SQLite gives its companion files the mode of the database, so the mode is set before it.

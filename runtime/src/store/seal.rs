@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use chacha20poly1305::aead::{Aead as _, KeyInit as _, Payload};
 use chacha20poly1305::{XChaCha20Poly1305, XNonce};
@@ -30,10 +31,24 @@ const LEAST: usize = 16;
 
 /// The key under which a store's secrets are sealed; clones share it.
 #[derive(Clone)]
-pub struct StoreKey(Arc<Secret<[u8; 32]>>, Option<KeySource>);
+pub struct StoreKey(Arc<Secret<[u8; 32]>>, FirstSealing);
 
-/// Fetches a key once more.
-type KeySource = Arc<dyn Fn() -> Option<StoreKey> + Send + Sync + RefUnwindSafe>;
+/// Whether a key seals a store that is not sealed yet.
+#[derive(Clone)]
+pub enum FirstSealing {
+    Always,
+    /// Only if this function, which fetches the key once more, gives no other key. It may fail, because a source may work only once.
+    IfStable(Arc<dyn Fn() -> Option<StoreKey> + Send + Sync + RefUnwindSafe>),
+    Never,
+}
+
+impl FirstSealing {
+    /// Returns `key` with this rule.
+    #[must_use]
+    pub fn apply(self, key: StoreKey) -> StoreKey {
+        StoreKey(key.0, self)
+    }
+}
 
 impl StoreKey {
     /// The key that follows from these bytes, without white space at their ends; `None` when they are fewer
@@ -47,19 +62,15 @@ impl StoreKey {
         let mut key = Secret::new([0; 32]);
         let derive = Hkdf::<Sha256>::new(Some(b"quorate/store-key/1"), bytes);
         derive.expand(b"", key.expose_mut()).ok()?;
-        (bytes.len() >= LEAST).then(|| Self(Arc::new(key), None))
-    }
-
-    /// Returns a key that begins to seal a store only if `source` gives no other one. A source may work only once.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_source(self, source: KeySource) -> Self {
-        Self(self.0, Some(source))
+        (bytes.len() >= LEAST).then(|| Self(Arc::new(key), FirstSealing::Always))
     }
 
     /// Returns the key that consists of these 32 random bytes.
     pub(super) fn of_random(bytes: &Secret<Vec<u8>>) -> Option<Self> {
-        Some(Self(Arc::new(Secret::new(bytes.expose().as_slice().try_into().ok()?)), None))
+        Some(Self(
+            Arc::new(Secret::new(bytes.expose().as_slice().try_into().ok()?)),
+            FirstSealing::Always,
+        ))
     }
 
     /// Returns whether both keys open the same secrets.
@@ -115,9 +126,11 @@ impl Store {
         plain.ok_or_else(|| StoreError::Sealed(self.dir().to_owned()))
     }
 
-    /// Rejects a store's first key if its source gives another one every time.
-    async fn check_key_source(&self) -> Result<(), StoreError> {
-        let Some(key @ StoreKey(_, Some(source))) = self.key() else { return Ok(()) };
+    /// Applies the key's [`FirstSealing`].
+    async fn check_first_sealing(&self) -> Result<(), StoreError> {
+        let Some(key) = self.key().filter(|key| !matches!(key.1, FirstSealing::Always)) else {
+            return Ok(());
+        };
         for kind in SECRETS {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;
             let stored = Vec::from_iter(stored.into_iter().map(|(_, own)| Zeroizing::new(own)));
@@ -125,7 +138,13 @@ impl Store {
                 return Ok(());
             }
         }
-        let source = Arc::clone(source);
+        let FirstSealing::IfStable(source) = key.1.clone() else {
+            tracing::warn!(
+                "the store is not sealed, so its key is not used; start its process with the key to seal it"
+            );
+            self.inner.ignores_key.store(true, Ordering::Relaxed);
+            return Ok(());
+        };
         match blocking(move || Ok(source())).await? {
             Some(again) if !again.is_same(key) => Err(StoreError::ChangingKey),
             _ => Ok(()),
@@ -134,7 +153,7 @@ impl Store {
 
     /// Seals the secrets that a store without a key has written, and checks that this key opens the others.
     pub(super) async fn seal_all(&self) -> Result<(), StoreError> {
-        self.check_key_source().await?;
+        self.check_first_sealing().await?;
         let mut sealed_now = false;
         for kind in SECRETS {
             let stored = records::list_raw(&mut self.db().await?.conn(), kind).await?;

@@ -53,6 +53,8 @@ pub struct Standby {
     is_synchronous: bool,
     /// Whether a database that has lost commits may be opened, for a recovery.
     accepts_older: bool,
+    /// Whether the database is a copy, and the folder is too new to tell if that copy is complete.
+    is_unchecked_copy: bool,
 }
 
 impl Standby {
@@ -62,7 +64,11 @@ impl Standby {
     /// [`StoreError::NoDatabase`]; [`StoreError::NotMoved`] if the folder has an embedded store; as [`Store::open`].
     pub async fn connect(dir: &Path, how: &StoreOptions, url: &str) -> Result<Self, StoreError> {
         let path = dir.to_owned();
-        Box::pin(Self::connect_in(blocking(move || prepare(&path, false)).await?, how, url)).await
+        let folder = blocking(move || prepare(&path, false)).await?;
+        let mut standby = Box::pin(Self::connect_in(folder, how, url)).await?;
+        standby.is_unchecked_copy = standby.known.is_none()
+            && standby.store.check_location().await?.is_some_and(|new| new.is_restored);
+        Ok(standby)
     }
 
     pub(super) async fn connect_in(
@@ -95,7 +101,14 @@ impl Standby {
         let db = Db::Fenced(Box::new(Some(FencedSession { db, term: None }).into()));
         let store = Store::of(db, blobs, dir, how.key.clone(), lock);
         store.inner.has_log.store(true, Ordering::Relaxed);
-        Ok(Self { store, known, timeline, is_synchronous, accepts_older: how.older })
+        Ok(Self {
+            store,
+            known,
+            timeline,
+            is_synchronous,
+            accepts_older: how.older,
+            is_unchecked_copy: false,
+        })
     }
 
     /// Returns the store, for reading.
@@ -213,7 +226,9 @@ impl Standby {
         let Some(latest) = latest else { return Ok(None) };
         let timelines = latest.timeline.as_ref().zip(self.timeline.as_ref());
         let may_have_lost = !self.is_synchronous && timelines.is_some_and(|(old, new)| old != new);
-        if latest.has_lost_commit || (may_have_lost && self.accepts_older) {
+        if latest.has_lost_commit
+            || ((may_have_lost || self.is_unchecked_copy) && self.accepts_older)
+        {
             // The other processes may not know of the loss, and one of them may be active.
             let record =
                 sqlx::query("INSERT INTO records VALUES ($1, $2, '') ON CONFLICT DO NOTHING");
@@ -224,6 +239,11 @@ impl Standby {
                     self.reject_older("its database lacks a commit that this process has seen")
                 );
             }
+        } else if self.is_unchecked_copy {
+            return Err(self.reject_older(
+                "its database is a copy, which may lack commits; after a move, first start the process that was last active, \
+                 with its --store folder",
+            ));
         } else if may_have_lost {
             return Err(self.reject_older(
                 "PostgreSQL was promoted or restored, and may have lost commits; if it replicates synchronously, add \

@@ -74,6 +74,7 @@ use quorate_runtime::api::Finding;
 use quorate_runtime::caller::Subject;
 use quorate_runtime::connections::Connections;
 use quorate_runtime::identity::{StoredIdentity, load_or_create_identity};
+use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::internal::joining;
 use quorate_runtime::internal::open_accountant;
 use quorate_runtime::invitations::ServiceKind;
@@ -282,7 +283,7 @@ fn start(
     shutdown: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
     Box::pin(async {
-        let store = Store::open_with(&config.store, &setup.store).await?;
+        let store = StoreOwner::Authority.open(&config.store, &setup.store).await?;
         serve_store(config, setup, store, listener, shutdown).await
     })
 }

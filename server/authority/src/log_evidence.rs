@@ -49,7 +49,9 @@ pub(super) async fn update(
     let (query, log): (RelayedQuery, _) = (from_json(&body)?, &authority.log);
     let release = find_release(log.store(), &query).await?;
     let checkpoints = (query.known.as_slice(), query.cosigned.as_slice());
-    let approval = log.find_approval(&query.job.to_string(), query.round).await?;
+    // An adopted result has no release.
+    let round = query.round.filter(|_| release.is_some());
+    let approval = log.find_approval(&query.job.to_string(), round).await?;
     let (mut update, proof) =
         log.update(checkpoints, approval, release.map(|(seq, _)| seq)).await?;
     if let Some(((_, set), proof)) = release.zip(proof) {

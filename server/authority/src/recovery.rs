@@ -19,7 +19,7 @@ use quorate_protocols::wire::{Name, decode_own, encode};
 use quorate_runtime::accountant::Books;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::identity::StoredIdentity;
-use quorate_runtime::internal::{BUDGET_LIMIT, joining};
+use quorate_runtime::internal::{BUDGET_LIMIT, joining, note_first_location};
 use quorate_runtime::store::{AuditRecord, Batch, Store, folder};
 use quorate_service::access;
 use quorate_service::http::tls;
@@ -279,7 +279,7 @@ pub async fn recover(
             lasting
         }
     };
-    let mut batch = Batch::new().del_all();
+    let mut batch = Batch::new().del_all().and(access::revoke_all_logins());
     for (kind, key, value) in &lasting.records {
         batch = batch.put_record(kind, key, value.clone());
     }
@@ -312,6 +312,7 @@ pub async fn recover(
         AuditRecord { body: json!({ "reason": reason }), ..fact(&name, "log.restarted", 0) };
     batch = batch.renewed().fact(restart).fact(fact(&name, "authority.recovered", new.epoch));
     store.commit(batch).await?;
+    note_first_location(store).await?;
     store.blobs().delete_all().await?;
     store.scrub().await?;
     Ok(Renewed { parties: parties(store).await?, name, epoch: new.epoch, accounts_closed: true })
@@ -339,14 +340,16 @@ pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renew
 }
 
 /// Erases the root of the authority's own certificates, so that the next start creates a new one. Unused invitations end,
-/// because they name the old root and a stolen store contains their secrets.
+/// because they name the old root and a stolen store contains their secrets. Tokens are suspended, because the thief of
+/// the root could capture them.
 pub(crate) async fn replace_tls_root(store: &Store) -> anyhow::Result<()> {
     let name = name_of(store).await?.context("this is not an authority's store")?;
     let ended = access::Invitations::end_all(store).await;
     let (batch, invited) = ended.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
-    let body = json!({ "ended_invitations": invited });
+    let (suspend, tokens) = access::suspend_tokens(store).await?;
+    let body = json!({ "ended_invitations": invited, "suspended_tokens": tokens });
     let event = AuditRecord { body, ..fact(&name, "tls.replaced", 0) };
-    store.commit(batch.del_records(tls::KIND, "").fact(event)).await?;
+    store.commit(batch.and(suspend).del_records(tls::KIND, "").fact(event)).await?;
     Ok(store.scrub().await?)
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use axum::extract::State;
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::{Manifest, RosterEntry};
@@ -57,6 +57,8 @@ pub(crate) struct ReviewOutcome {
     pub removed: Vec<Name>,
     /// Whether this review has removed the aggregator.
     pub(crate) is_aggregator_removed: bool,
+    /// The aggregator's key, if no other authority has confirmed it.
+    pub(crate) unchecked_aggregator: Option<VerifyKey>,
     /// The parties that still need a decision.
     pub(crate) unconfirmed: Vec<RosterEntry>,
     /// Whether the history still needs a decision.
@@ -67,6 +69,17 @@ pub(super) async fn is_history_incomplete(store: &Store) -> Result<bool, StoreEr
     Ok(store.get_record(HISTORY_INCOMPLETE, "").await?.is_some())
 }
 
+/// Fails unless `--as-at` names another authority of this store's tenant.
+pub(crate) async fn check_source(store: &Store, name: &Name, tenant: &Name) -> anyhow::Result<()> {
+    let is_same_tenant =
+        store.get_record(NAME, TENANT).await?.is_none_or(|own| own == tenant.as_str().as_bytes());
+    ensure!(
+        recovery::name_of(store).await?.as_ref() != Some(name) && is_same_tenant,
+        "--as-at names authority {name} of tenant {tenant}; it must name another authority of the same tenant"
+    );
+    Ok(())
+}
+
 /// Applies an operator's decisions to the store of a stopped authority, in one commit.
 pub(crate) async fn review(
     store: &Store,
@@ -75,16 +88,8 @@ pub(crate) async fn review(
     let ReviewDecisions { others, remove, keeps_parties, accepts_forgotten_sums, accept_exposed } =
         decisions;
     let name = recovery::name_of(store).await?.context("this is not an authority's store")?;
-    let tenant = store.get_record(NAME, TENANT).await?;
     for other in others {
-        let is_same_tenant =
-            tenant.as_ref().is_none_or(|own| own == other.tenant.as_str().as_bytes());
-        ensure!(
-            other.name != name && is_same_tenant,
-            "--as-at names authority {} of tenant {}; it must name another authority of the same tenant",
-            other.name,
-            other.tenant
-        );
+        check_source(store, &other.name, &other.tenant).await?;
     }
     let members = Members::load(store, 0).await?;
     for party in remove {
@@ -93,13 +98,14 @@ pub(crate) async fn review(
             "no party {party} is enrolled here, so nothing was changed; correct --remove"
         );
     }
+    let was_incomplete = is_history_incomplete(store).await?;
     let (mut batch, mut kept, mut removed) = (Batch::new(), Vec::new(), Vec::new());
     let mut unconfirmed = Vec::new();
     for entry in members.names().filter_map(|party| members.keys_of(party)) {
         let (party, is_open) = (&entry.party, members.is_unconfirmed(&entry.party));
         // Newer keys are not taken over, because a dishonest authority could then speak for the party here.
-        let is_outdated = is_open && others.iter().any(|other| !other.parties.contains(entry));
-        if is_outdated || remove.contains(party) {
+        let doubter = others.iter().find(|other| !other.parties.contains(entry));
+        if is_open && doubter.is_some() || remove.contains(party) {
             batch = members.put_review(batch, party, false);
             removed.push(party.clone());
         } else if is_open && (*keeps_parties || !others.is_empty()) {
@@ -107,6 +113,11 @@ pub(crate) async fn review(
             kept.push(party.clone());
         } else if is_open {
             unconfirmed.push(entry.clone());
+        } else if let Some(other) = doubter.filter(|_| members.unconfirmed().next().is_none()) {
+            bail!(
+                "nothing was changed, because {party} is confirmed here, but {} does not accept its keys; add --remove {party}",
+                other.name
+            );
         }
     }
     let mut aggregators = others.iter().filter_map(|other| other.aggregator);
@@ -115,7 +126,6 @@ pub(crate) async fn review(
     if is_aggregator_removed {
         batch = batch.del_record(INVITED_AGGREGATOR, "");
     }
-    let was_incomplete = is_history_incomplete(store).await?;
     let is_accepted = was_incomplete && others.is_empty() && *accepts_forgotten_sums;
     let is_decided = is_accepted || !others.is_empty();
     if is_decided {
@@ -152,7 +162,14 @@ pub(crate) async fn review(
         store.commit(batch.fact(event)).await?;
     }
     let is_history_incomplete = was_incomplete && !is_decided;
-    Ok(ReviewOutcome { removed, is_aggregator_removed, unconfirmed, is_history_incomplete })
+    let unchecked_aggregator = members.aggregator.filter(|_| others.is_empty());
+    Ok(ReviewOutcome {
+        removed,
+        unchecked_aggregator,
+        is_aggregator_removed,
+        unconfirmed,
+        is_history_incomplete,
+    })
 }
 
 impl Authority {
@@ -283,6 +300,28 @@ mod tests {
         assert_eq!(*DifferencingGuard::open(&store).await.unwrap().ledger(), sum_of(5));
         decisions.accept_exposed.push(name("bank-5"));
         assert!(!review(&store, &decisions).await.unwrap().is_history_incomplete);
+    }
+
+    #[tokio::test]
+    async fn a_second_review_does_not_overlook_a_removal() {
+        let (_dir, store) = open_recovered().await;
+        let keys = quorate_runtime::identity::StoredIdentity::generate(0).identity;
+        let entry = RosterEntry {
+            party: name("bank-1"),
+            epoch: 0,
+            verify: keys.verify_key(),
+            exchange: keys.exchange_key(),
+        };
+        let record = quorate_protocols::wire::encode(&entry);
+        store
+            .commit(Batch::new().put_record(crate::records::PARTY, "bank-1", record))
+            .await
+            .unwrap();
+        let mut decisions = compare_with(sum_of(5));
+        let error = review(&store, &decisions).await.err().unwrap().to_string();
+        assert!(error.ends_with("--remove bank-1"), "{error}");
+        decisions.remove.push(name("bank-1"));
+        assert_eq!(review(&store, &decisions).await.unwrap().removed, decisions.remove);
     }
 
     #[tokio::test]

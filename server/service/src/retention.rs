@@ -105,7 +105,8 @@ impl RetentionClock {
                 newest.first().map_or_else(now_ms, |event| event.fact.at_ms)
             }
             (stored, None) => {
-                if stored.is_some() {
+                // After a jump of the clock, the newest event would be a wrong stand-in.
+                if stored.is_some_and(|stored| !stored.is_paused) {
                     store.commit(Batch::new().del_record(CLOCK, "")).await?;
                 }
                 0
@@ -253,5 +254,21 @@ pub fn told(erased: Result<usize, Problem>) {
         Ok(0) => {}
         Ok(jobs) => tracing::info!(jobs, "erased data older than --retain"),
         Err(error) => tracing::warn!(error = error.detail(), "cannot erase expired jobs"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_start_without_retain_does_not_end_a_pause() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, name) = (Store::open(dir.path()).await.unwrap(), Name::new("a").unwrap());
+        let paused = TrustedTime { at_ms: 1, is_paused: true, retain_ms: None, behind_ms: None };
+        store.commit(paused.put().fact(paused.event("a"))).await.unwrap();
+        RetentionClock::open(&store, &name, None).await.unwrap();
+        let mut clock = RetentionClock::open(&store, &name, Some(LOOK)).await.unwrap();
+        assert!(clock.check(LEAST_JUMP_MS).await.unwrap().is_paused);
     }
 }

@@ -70,6 +70,7 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::blob::PartialUpload;
 use quorate_runtime::clock::os_rng;
 use quorate_runtime::identity::load_or_create_identity;
+use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::invitations::ServiceKind;
 use quorate_runtime::store::{Batch, Store};
 use quorate_service::access::health::routes as health_routes;
@@ -287,7 +288,7 @@ async fn open_and_serve(
     shutdown: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
     let backup_readers = BackupReaders::new(std::mem::take(&mut setup.backup_to))?;
-    let store = Store::open_with(&config.store, &setup.store).await?;
+    let store = StoreOwner::Aggregator.open(&config.store, &setup.store).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     let (own, actor) = (Arc::clone(&keys.identity), Name::new("aggregator")?);
     let retention = RetentionClock::open(&store, &actor, setup.retain).await?;
@@ -441,6 +442,7 @@ fn router(aggregator: &SharedAggregator, is_log_public: bool) -> Router {
         .on(M::GET, &job("results/{round}/leaves"), sums, results::leaves)
         .on(M::GET, &job("results/{round}/chunks/{index}"), sums, results::chunk)
         .on(M::GET, &job("model"), sums, sum_erasure::model)
+        .on(M::GET, &job("model/tags"), sums, sum_erasure::model_tags)
         .long(M::POST, &job("checkpoints"), &[Right::Member], cosigning::checkpoints)
         .long(M::POST, &job("cosignatures"), &[Right::Member], cosigning::cosignatures)
         .on(M::GET, &job("entries"), auditors, cosigning::entries)

@@ -199,6 +199,7 @@ pub(super) fn list() -> Vec<Operation> {
             "Returns the signed model of an ended training whose sums may be erased",
             octets(),
         ),
+        get("GET /v1/jobs/{job}/model/tags", "Returns the tags with which parties have confirmed the signed model, 16 bytes each", octets()),
         send(
             "POST /v1/jobs/{job}/vertical/messages",
             "Submits a party's message in a vertical job",

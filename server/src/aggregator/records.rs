@@ -32,6 +32,8 @@ pub(crate) const RESULT: &str = "result";
 pub(crate) const SUM_TAG: &str = "sum-tag";
 /// Kind of the records with the signed model of an ended job, by job.
 pub(crate) const FINAL_MODEL: &str = "final-model";
+/// Kind of the records with the tags by which parties confirm the signed model, by job and party.
+pub(crate) const MODEL_TAG: &str = "model-tag";
 /// Kind of the records with the bytes of an ended job's sums that wait for their erasure, by job.
 pub(crate) const ERASABLE_SUMS: &str = "erasable-sums";
 /// Kind of the records with the leaves of model states, by job and round.

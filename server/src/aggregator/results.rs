@@ -10,7 +10,8 @@ use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
 use quorate_runtime::blob::{Blob, BlobError, BlobReader, WithChunks};
-use quorate_runtime::store::{Blobs, StoreError, folder};
+use quorate_runtime::internal::read_page;
+use quorate_runtime::store::{Blobs, StoreError};
 use quorate_service::driver::{Driver, Failure};
 use quorate_service::http::Problem;
 use quorate_service::http::blob::download_response;
@@ -85,7 +86,7 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
 pub(crate) async fn find_lost_sum(copy: &std::path::Path) -> Result<Option<String>, StoreError> {
     let (blobs, mut last) = (Blobs::open(copy.join("blobs")).await?, String::new());
     loop {
-        let page = folder::read_page(copy, RESULT, &last).await?;
+        let page = read_page(copy, RESULT, &last).await?;
         for (key, record) in &page {
             let (job, round) = key.split_once('/').ok_or(StoreError::BadNumber)?;
             let (Ok(job), Ok(round), Ok(blob)) =

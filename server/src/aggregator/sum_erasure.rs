@@ -12,6 +12,7 @@ use axum::extract::{Path, State};
 use quorate_client::api::{FinalModel, MAX_FINAL_MODEL_BYTES};
 use quorate_client::vectors::read_sum;
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::sum::Label;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::{Name, decode, encode};
@@ -25,7 +26,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::records::{ERASABLE_SUMS, FINAL_MODEL, RESULT};
-use super::{Aggregator, SharedAggregator, results, states};
+use super::{Aggregator, SharedAggregator, results, states, tags};
 
 /// Sums of at most this many bytes in total stay, so that anybody can replay a small training.
 const KEPT_BYTES: u64 = 8 << 20;
@@ -71,13 +72,20 @@ impl SumReaders {
     }
 
     /// Notes a party that has `finished`. Returns whether nobody replays the sums of a job, and all `members` have read them or
-    /// have had enough time.
-    fn are_done(&self, job: &Hash, finished: Option<&Name>, members: &[Name]) -> bool {
+    /// have had enough time. Time counts only if late members `can_take_model`.
+    fn are_done(
+        &self,
+        job: &Hash,
+        finished: Option<&Name>,
+        members: &[Name],
+        can_take_model: bool,
+    ) -> bool {
         let mut jobs = self.lock();
         let readers = jobs.entry(*job).or_default();
         readers.finished.extend(finished.filter(|party| members.contains(party)).cloned());
         let waited = readers.waits_since.get_or_insert_with(Instant::now).elapsed();
-        !readers.is_replaying() && (readers.finished.len() == members.len() || waited >= PATIENCE)
+        !readers.is_replaying()
+            && (readers.finished.len() == members.len() || can_take_model && waited >= PATIENCE)
     }
 }
 
@@ -184,23 +192,27 @@ async fn erase_if_read(
     let _working = readers.working.lock().await;
     let Some(bytes) = store.get_record(ERASABLE_SUMS, &id).await? else { return Ok(true) };
     let (bytes, done) = (decode::<u64>(&bytes)?, Batch::new().del_record(ERASABLE_SUMS, &id));
-    match aggregator.driver.read(job, find_last_members).await {
+    match aggregator.driver.read(job, find_last_sum).await {
         // The job was deleted while its model was being signed.
         Err(error) if error.is_unknown_job() => {
             store.commit(done.del_record(FINAL_MODEL, &id)).await?
         }
         Err(error) => return Err(error.into()),
-        Ok(last) if readers.are_done(job, finished, &last) => {
-            erase(aggregator, job, bytes, done).await?
+        Ok(last) => {
+            let (label, members) = last.context("no result is stored")?;
+            let can_take_model = !tags::lacks_model_tag(store, job, &label).await?;
+            if !readers.are_done(job, finished, &members, can_take_model) {
+                return Ok(false);
+            }
+            erase(aggregator, job, bytes, done).await?;
         }
-        Ok(_) => return Ok(false),
     }
     readers.lock().remove(job);
     Ok(true)
 }
 
-fn find_last_members(machine: &AggregatorJob) -> Vec<Name> {
-    machine.results().last().map(|last| last.members.clone()).unwrap_or_default()
+fn find_last_sum(machine: &AggregatorJob) -> Option<(Label, Vec<Name>)> {
+    machine.results().last().map(|last| (last.label, last.members.clone()))
 }
 
 /// Erases the sums of a job. `done` is committed last, so that a restart completes an interrupted erasure.
@@ -232,6 +244,13 @@ pub(crate) async fn model(
     Ok(routes::octets(signed.ok_or_else(|| Rejection::new(Code::UnknownRound, why))?))
 }
 
+pub(crate) async fn model_tags(
+    State(aggregator): State<SharedAggregator>,
+    Path(job): Path<String>,
+) -> Answer {
+    Ok(routes::octets(tags::load_model_tags(aggregator.store(), &routes::job_id(&job)?).await?))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -245,9 +264,21 @@ mod tests {
                 readers.note_read(&job);
             }
             for finished in [None, Some(&a), Some(&a), Some(&stranger)] {
-                assert!(!readers.are_done(&job, finished, &members));
+                assert!(!readers.are_done(&job, finished, &members, true));
             }
-            assert_eq!(readers.are_done(&job, Some(&b), &members), !is_replayed);
+            assert_eq!(readers.are_done(&job, Some(&b), &members, false), !is_replayed);
+        }
+    }
+
+    #[test]
+    fn sums_stay_for_a_late_member_until_it_can_take_the_model() {
+        let (readers, job) = (SumReaders::default(), Hash([1; 32]));
+        readers.lock().entry(job).or_default().waits_since = Some(Instant::now() - PATIENCE);
+        for can_take in [false, true] {
+            assert_eq!(
+                readers.are_done(&job, None, &[Name::new("a").unwrap()], can_take),
+                can_take
+            );
         }
     }
 

@@ -10,15 +10,15 @@ use quorate_crypto::tag::{TAG_BYTES, Tag};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::{AlreadySummed, ResultRecord};
 use quorate_protocols::round::totals::TAGS_FIRST;
-use quorate_protocols::wire::{Signed, decode, encode};
+use quorate_protocols::wire::{Name, Signed, decode, encode};
 use quorate_runtime::blob::BlobReader;
-use quorate_runtime::store::{Batch, Store};
+use quorate_runtime::store::{Batch, Store, StoreError};
 use quorate_service::http::problem::Answer;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::Aggregator;
-use super::records::SUM_TAG;
+use super::records::{MODEL_TAG, SUM_TAG};
 
 /// The keys of `POST /v1/jobs/{job}/parties`, which earlier aggregators ignore.
 #[derive(Clone, Debug, Default, Deserialize, IntoParams)]
@@ -30,13 +30,15 @@ pub(crate) struct TagOffer {
     tag: Option<String>,
 }
 
-/// A key of `GET /v1/jobs/{job}/view`, which earlier aggregators ignore.
-#[derive(Clone, Copy, Debug, Default, Deserialize, IntoParams)]
+/// The keys of `GET /v1/jobs/{job}/view` that earlier aggregators ignore.
+#[derive(Clone, Debug, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct WithTags {
     /// Whether the response may begin with a zero byte and the tags of its results.
     #[serde(default)]
     pub(super) tags: bool,
+    /// With `holder`, after the last result: that party's tag for the model, as 32 hexadecimal digits.
+    model_tag: Option<String>,
 }
 
 /// The newest tag of each job, which every party asks for at once.
@@ -61,12 +63,45 @@ impl TagOffer {
     /// Returns the write that keeps the tag of a party that names an earlier sum.
     pub(super) fn keep(&self, job: &Hash, summed: &AlreadySummed) -> Result<Batch, Rejection> {
         let Some(tag) = &self.tag else { return Ok(Batch::new()) };
-        let tag = hex::decode(tag).ok().filter(|tag| tag.len() == TAG_BYTES);
-        let tag =
-            tag.ok_or_else(|| Rejection::new(Code::Malformed, "a tag has 32 hexadecimal digits"))?;
         let key = format!("{}/{}", record_key(job, &summed.label), summed.party);
-        Ok(Batch::new().put_record(SUM_TAG, &key, tag))
+        Ok(Batch::new().put_record(SUM_TAG, &key, parse_tag(tag)?))
     }
+}
+
+impl WithTags {
+    /// Stores a party's tag for the model. Only parties can check it, so each party has a record of its own.
+    pub(super) async fn keep_model_tag(
+        &self,
+        store: &Store,
+        job: &Hash,
+        party: &Name,
+    ) -> Answer<()> {
+        let Some(tag) = &self.model_tag else { return Ok(()) };
+        Ok(store
+            .commit(Batch::new().put_record(MODEL_TAG, &format!("{job}/{party}"), parse_tag(tag)?))
+            .await?)
+    }
+}
+
+fn parse_tag(digits: &str) -> Result<Vec<u8>, Rejection> {
+    let tag = hex::decode(digits).ok().filter(|tag| tag.len() == TAG_BYTES);
+    tag.ok_or_else(|| Rejection::new(Code::Malformed, "a tag has 32 hexadecimal digits"))
+}
+
+/// Returns the parties' tags for a job's model, one after the other.
+pub(super) async fn load_model_tags(store: &Store, job: &Hash) -> Result<Vec<u8>, StoreError> {
+    let records = store.list_records(MODEL_TAG, &format!("{job}/")).await?;
+    Ok(records.into_iter().flat_map(|(_, tag)| tag).collect())
+}
+
+/// Returns whether a late party would reject the signed model of a job whose last sum has this label.
+pub(super) async fn lacks_model_tag(
+    store: &Store,
+    job: &Hash,
+    last: &Label,
+) -> Result<bool, StoreError> {
+    Ok(store.get_record(SUM_TAG, &record_key(job, last)).await?.is_some()
+        && load_model_tags(store, job).await?.is_empty())
 }
 
 async fn add_last_bytes(vectors: &[BlobReader]) -> anyhow::Result<Tag> {

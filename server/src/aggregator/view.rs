@@ -96,6 +96,7 @@ pub(crate) async fn view(
     if let Some(party) =
         query.holder.as_ref().filter(|party| has_finished && principal.speaks_for(party).is_ok())
     {
+        tagged.keep_model_tag(aggregator.store(), &job, party).await?;
         sum_erasure::finish_party(&aggregator, &job, party).await;
     }
     if news {

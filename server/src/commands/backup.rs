@@ -62,7 +62,7 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
     // A temporary name protects an older backup from a broken connection. It must not be the name of another file.
     let new = out.with_extension(format!("{:016x}.part", os_rng().next_u64()));
     // The authority records every backup that it sends, which ends the alert. So an unwritable folder must fail first.
-    write(&new, true, b"\n")?;
+    write(&new, true, b"\n").context("the folder for the backup must exist and be writable")?;
     let backup = service.post_bytes("/v1/backup", asked, MAX_BYTES).await;
     let backup = backup.inspect_err(|_| drop(std::fs::remove_file(&new)))?;
     write(&new, false, &backup)?;

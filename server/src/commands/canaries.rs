@@ -13,6 +13,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng as _};
 use serde_json::json;
 
+use super::output_file::output_file;
 use super::rows::{texts, write};
 
 /// Arguments of `quorate data canaries`.
@@ -27,11 +28,11 @@ pub(super) struct CanaryArgs {
     #[arg(long, default_value_t = 1000)]
     count: usize,
     /// Output file for the table with its canaries. Train on this file.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     out: PathBuf,
     /// Output file for all canaries, with a column `trained` that holds yes or no. Audit this file with `--member
     /// trained=yes`.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     audit: PathBuf,
     /// Summary of the written files as one JSON object.
     #[arg(long)]

@@ -12,9 +12,10 @@ use quorate_client::table_memory::list_copies;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
+use quorate_runtime::internal::has_terms;
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
-use quorate_runtime::store::{DATABASE, Store, StoreError, folder};
+use quorate_runtime::store::{DATABASE, Store, StoreError};
 use quorate_runtime::transport::CallError;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::service;
@@ -78,7 +79,7 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
         Ok(checkup) => checkup,
         Err(CallError::Unreachable { why, .. }) => {
             let what = format!("{} {} does not answer: {why}", known.kind.as_str(), known.name);
-            if args.whose.folder().is_some_and(folder::has_terms) {
+            if args.whose.folder().is_some_and(has_terms) {
                 let remedy = "a standby keeps its port closed, so check the active process; if there is none, start the \
                               service, or read the end of its log";
                 return Ok(vec![Finding::problem("NOT_RUNNING", &what, remedy)]);
@@ -109,7 +110,7 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
 
 /// The store, opened, or why it does not open.
 async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<Store, Finding>> {
-    Ok(match Store::open_with(dir, &store_args.options()?).await {
+    Ok(match Store::open_with(dir, &store_args.options_as_stored()?).await {
         Ok(store) => Ok(store),
         Err(error @ (StoreError::RolledBack(..) | StoreError::TwoCopies(_))) => {
             Err(Finding::problem(
@@ -144,6 +145,8 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
         Err(finding) => return Ok(vec![finding]),
     };
     let (services, sealed) = (joining::services(&store).await?, store.is_sealed());
+    // A service that has never started has no operator's token either.
+    let is_party = quorate_client::keys::party_of(&store).await?.is_some();
     let probed = store.probe().await;
     // The party's name only decides which unfinished jobs are listed.
     let copies = list_copies(&store, &Name::new("party")?).await?.len();
@@ -189,7 +192,10 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
     for known in &services {
         findings.extend(reached(known, false).await?);
     }
-    if findings.iter().all(|finding| finding.weight != Weight::Problem) {
+    if is_party
+        && !services.is_empty()
+        && findings.iter().all(|finding| finding.weight != Weight::Problem)
+    {
         findings.extend(admitted(dir, store_args).await?);
     }
     Ok(findings)
@@ -197,10 +203,10 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
 
 /// Connects as the party does: only that shows whether its services take it, and whether it takes their keys.
 async fn admitted(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Option<Finding>> {
-    let how = store_args.options()?;
-    let Ok(config) = PartyConfig::joined(dir, &how).await else { return Ok(None) };
-    let config = PartyConfig { patience: Duration::from_secs(5), ..config };
+    let how = store_args.options_as_stored()?;
     let connected = async {
+        let config = PartyConfig::joined(dir, &how).await?;
+        let config = PartyConfig { patience: Duration::from_secs(5), ..config };
         let party = Party::connect_with(config, &how).await?;
         let admitted = party.check_admission().await;
         party.close().await;

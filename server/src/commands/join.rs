@@ -8,6 +8,7 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::joining::{self, JoinedDeployment};
 use quorate_client::schema_file::read_text;
+use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::invitations::{InvitationLine, Invited, ServiceKind, lines_in};
 use quorate_runtime::store::{Store, StoreError};
 use quorate_runtime::transport::Transport;
@@ -55,12 +56,22 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     };
     let lines = lines_in(&text)?;
     let mut how = args.store_args.options()?;
+    let owner = lines.iter().find_map(|line| match line {
+        InvitationLine::Invitation(_, invitation) => Some(match invitation.role {
+            Invited::Party => StoreOwner::Party,
+            Invited::Aggregator => StoreOwner::Aggregator,
+        }),
+        _ => None,
+    });
     // Only aggregators share a store, whatever the environment says.
-    let of_party = |line: &InvitationLine| matches!(line, InvitationLine::Invitation(_, invitation) if invitation.role == Invited::Party);
-    if !lines.iter().any(of_party) {
+    if owner != Some(StoreOwner::Party) {
         how = args.shared.with(how)?;
     }
-    let store = match Store::open_with(&args.store, &how).await {
+    let opened = match owner {
+        Some(owner) => owner.open(&args.store, &how).await,
+        None => Store::open_with(&args.store, &how).await,
+    };
+    let store = match opened {
         Err(StoreError::Locked(_)) => return tell(&args.store, &lines).await,
         opened => opened?,
     };

@@ -10,7 +10,8 @@ use clap::{Args, Subcommand};
 use quorate_client::{joining, keys};
 use quorate_protocols::wire::Name;
 use quorate_runtime::identity::StoredIdentity;
-use quorate_runtime::store::{Store, StoreError, folder};
+use quorate_runtime::internal::StoreOwner;
+use quorate_runtime::store::{Store, StoreError, StoreOptions, folder};
 use quorate_runtime::transport::Transport;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::{address, say_waits};
@@ -69,7 +70,7 @@ enum KeyAction {
 pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
     match args.action {
         KeyAction::Rotate { store, authorities, patience, store_args } => {
-            let (store, name) = stopped(&store, &store_args).await?;
+            let (store, name) = stopped(&store, &store_args.options()?).await?;
             let Some(name) = name else {
                 say!(
                     "this store has no keys enrolled at any authority, so there are none to replace"
@@ -87,7 +88,7 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
 
 /// The store of a stopped party, and its name.
 pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result<(Store, Name)> {
-    let (store, name) = stopped(&dir, store_args).await?;
+    let (store, name) = stopped(&dir, &store_args.options_as_stored()?).await?;
     let name = name.with_context(|| {
         format!(
             "{} has no party, because the name that it was started with belongs to another party",
@@ -98,7 +99,7 @@ pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result
 }
 
 /// The store of a stopped party; it has no name after every authority refused the first one.
-async fn stopped(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<(Store, Option<Name>)> {
+async fn stopped(dir: &Path, how: &StoreOptions) -> anyhow::Result<(Store, Option<Name>)> {
     let foreign = || {
         anyhow::anyhow!(
             "{} is not a party's store; to replace the keys of a service, run `quorate aggregator rotate` or `quorate authority \
@@ -109,7 +110,8 @@ async fn stopped(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<(Store, O
     if !folder::is_embedded(dir) {
         return Err(foreign());
     }
-    let store = match Store::open_with(dir, &store_args.options()?).await {
+    let store = match StoreOwner::Party.open(dir, how).await {
+        Err(StoreError::OtherRole(..)) => return Err(foreign()),
         // Only a service writes this file.
         Err(_) if dir.join(OPERATOR_TOKEN).exists() => return Err(foreign()),
         Err(StoreError::Locked(_)) => {

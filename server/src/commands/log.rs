@@ -1,6 +1,7 @@
 //! `quorate log`: prints the audit log of a service or party.
 
 use std::io::IsTerminal as _;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
@@ -11,9 +12,9 @@ use quorate_runtime::service::Service;
 use quorate_runtime::store::{AuditEntry, AuditRecord, folder};
 use quorate_service::access::trail::PersonTrail;
 use quorate_service::audit_log::redaction;
+use quorate_service::commands::StandardOutput;
 use quorate_service::commands::client::address;
 use quorate_service::commands::operator_args::{Operator, SecretArgument, either_service};
-use quorate_service::say;
 use serde_json::Value;
 
 use super::job_ids::id_in;
@@ -230,7 +231,7 @@ pub(super) async fn run(mut args: LogArgs) -> anyhow::Result<()> {
     let (first, job) = if trail.is_some() { (0, None) } else { (args.after, job) };
     let (mut page, mut is_empty) = (source.page(first, job).await?, true);
     if args.csv {
-        say!("{}", COLUMNS.join(","));
+        writeln!(StandardOutput, "{}", COLUMNS.join(","))?;
     }
     while let Some(last) = page.last().map(|event| event.seq) {
         for event in &page {
@@ -240,15 +241,15 @@ pub(super) async fn run(mut args: LogArgs) -> anyhow::Result<()> {
             }
             is_empty = false;
             if args.json {
-                say!("{}", serde_json::to_value(event)?);
+                writeln!(StandardOutput, "{}", serde_json::to_value(event)?)?;
             } else if args.csv {
-                say!("{}", cells(event).map(|cell| csv_cell(&cell)).join(","));
+                writeln!(StandardOutput, "{}", cells(event).map(|cell| csv_cell(&cell)).join(","))?;
             } else {
                 let [seq, time, actor, action, object, job, details] = cells(event);
                 let line = format!(
                     "{seq:>6} {time} {actor:14} {action:18} {object:14} {job:12.12} {details}"
                 );
-                say!("{}", line.trim_end());
+                writeln!(StandardOutput, "{}", line.trim_end())?;
             }
         }
         page = source.page(last, job).await?;

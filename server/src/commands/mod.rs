@@ -21,6 +21,7 @@ mod key;
 mod log;
 mod log_export;
 mod model;
+mod output_file;
 mod party;
 mod predict;
 mod rotation;

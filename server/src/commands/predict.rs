@@ -19,6 +19,7 @@ use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
 
 use super::card::NOISY_FIGURES;
+use super::output_file::output_file;
 use super::rows::{number, texts, write};
 use super::unusable::UnusableLimits;
 
@@ -32,7 +33,7 @@ pub(super) struct PredictArgs {
     /// standard input.
     rows: PathBuf,
     /// Output file for the scores. The default is standard output.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     out: Option<PathBuf>,
     /// Column that identifies a row, written next to its score. The default is `id`, if the table has it.
     #[arg(long, value_name = "COLUMN")]
@@ -58,11 +59,11 @@ pub(super) struct PredictArgs {
     #[arg(long, value_name = "N")]
     reasons: Option<usize>,
     /// Output file for each feature's contribution to each score. For boosted trees these are exact Shapley values.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     contributions: Option<PathBuf>,
     /// Output file for the rows as input to `quorate model export --format xgboost`: one column per feature, and an
     /// empty cell for a missing value.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     features: Option<PathBuf>,
     /// Name of a new column for the scores. The command writes the input rows with this column, so that a job can
     /// evaluate it. The score is the probability of the positive class, or the predicted number.

@@ -29,7 +29,7 @@ pub(super) enum AggregatorAction {
 
 pub(super) async fn run(action: AggregatorAction) -> anyhow::Result<()> {
     let AggregatorAction::Rotate { store, cancel_jobs, json } = action;
-    let store = store.open(false).await?;
+    let store = store.open_for_rotation().await?;
     let rotated = rotate(&store, cancel_jobs).await;
     store.close().await;
     let AggregatorRotation { old_key, key, cancelled } = rotated?;

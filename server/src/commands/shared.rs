@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 #[cfg(feature = "shared")]
 use quorate_authority::key_chunks;
 #[cfg(feature = "shared")]
-use quorate_runtime::internal::{copy_authority, finish_authority_copy};
+use quorate_runtime::internal::{StoreOwner, copy_authority, finish_authority_copy};
 use quorate_runtime::store::StoreOptions;
 #[cfg(feature = "shared")]
 use quorate_runtime::store::{Copied, Places, Store, StoreError};
@@ -126,7 +126,14 @@ pub(super) async fn copy(args: CopyArgs) -> anyhow::Result<()> {
         "an aggregator's store needs --vectors s3://BUCKET/FOLDER, and an authority's store takes neither --vectors nor \
          QUORATE_VECTORS"
     );
-    let opened = Store::open_with(&args.store, &args.store_args.options()?).await;
+    let owner = if places.is_some() { StoreOwner::Aggregator } else { StoreOwner::Authority };
+    let opened = owner.open(&args.store, &args.store_args.options()?).await;
+    if opened.is_ok()
+        && places.is_some()
+        && let Some(lost) = crate::aggregator::find_lost_sum(&args.store).await?
+    {
+        bail!("nothing was copied, because {lost}");
+    }
     let bar = ProgressBar::new(0);
     let style = ProgressStyle::with_template("{wide_bar} {pos}/{len} files and rows, {eta} left")?;
     bar.set_style(style);

@@ -6,6 +6,7 @@ use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate_client::api::JobStatus;
+use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::Standby;
 use quorate_runtime::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
 use quorate_service::commands::operator_args::Operator;
@@ -67,15 +68,30 @@ pub(super) struct StoppedStoreArgs {
 impl StoppedStoreArgs {
     /// Opens an existing store, which may be `older` than its rollback guard.
     pub(super) async fn open(&self, older: bool) -> anyhow::Result<Store> {
+        // A restore may have to replace a lost guard.
+        let options =
+            if older { self.current.options()? } else { self.current.options_as_stored()? };
+        self.open_with(StoreOptions { older, ..options }).await
+    }
+
+    /// Opens an aggregator's store for new keys, which the given store key seals.
+    pub(super) async fn open_for_rotation(&self) -> anyhow::Result<Store> {
+        if folder::is_embedded(&self.store) && !folder::is_of_aggregator(&self.store).await? {
+            // The rotation rejects this store.
+            return self.open(false).await;
+        }
+        self.open_with(self.current.options()?).await
+    }
+
+    async fn open_with(&self, mut options: StoreOptions) -> anyhow::Result<Store> {
         let dir = self.store.display();
         if !self.shared.is_given() && !self.store.join(DATABASE).is_file() {
             bail!(
                 "there is no store in {dir}; correct --store, or add --database and --vectors for a shared store"
             );
         }
-        let mut options = StoreOptions { older, ..self.current.options()? };
         // Only a recovery may open an authority's older store.
-        let opened = match self.shared.of_authority().filter(|_| !older) {
+        let opened = match self.shared.of_authority().filter(|_| !options.older) {
             Some(url) => Standby::connect(&self.store, &options, url).await?.take_stopped().await,
             None => {
                 options = self.shared.with(options)?;
@@ -281,7 +297,10 @@ async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     let copied = folder::copy(&args.store, &args.out).await;
     copied.with_context(|| format!("cannot write the copy {}", args.out.display()))?;
     if let Some(lost) = crate::aggregator::find_lost_sum(&args.out).await? {
-        bail!("the copy {} is incomplete, because {lost}", args.out.display());
+        // The rest may be worth keeping, but no script may take it for the backup.
+        let kept = args.out.with_added_extension(format!("incomplete-{}", now_ms()));
+        std::fs::rename(&args.out, &kept)?;
+        bail!("the copy {} is incomplete, because {lost}", kept.display());
     }
     say!(
         "wrote a copy to {}; if the store is lost, start the aggregator from this copy",

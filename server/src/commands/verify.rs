@@ -14,7 +14,7 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::tlog::policy::LogPolicy;
 use quorate_protocols::tlog::verify::{ClaimedModel, LogVerdict};
 use quorate_service::commands::operator_args::at;
-use quorate_service::say;
+use quorate_service::commands::try_write_line;
 use serde_json::{Value, json};
 
 use super::dossier::{format_log_page, format_log_text};
@@ -22,6 +22,7 @@ use super::export_files::{DamagedFile, is_packed, read_exports};
 use super::job::result::sigma_total;
 use super::log::parse_job;
 use super::log_export::DownloadedLog;
+use super::output_file::output_file;
 
 /// The exit statuses if evidence is missing, and if it is damaged.
 const INCOMPLETE: i32 = 2;
@@ -53,7 +54,7 @@ pub(super) struct VerifyArgs {
     #[arg(long, value_name = "FILE.json", conflicts_with = "job")]
     model: Option<PathBuf>,
     /// Output file for the report: a self-contained, printable HTML page.
-    #[arg(long, value_name = "FILE.html")]
+    #[arg(long, value_name = "FILE.html", value_parser = output_file())]
     page: Option<PathBuf>,
     /// The report as JSON on standard output.
     #[arg(long)]
@@ -209,13 +210,18 @@ async fn check(args: VerifyArgs) -> anyhow::Result<LogAudit> {
         evidence.model = Some((file, read));
     }
     let report = evidence.verify();
-    if let Some(page) = &args.page {
-        let written = std::fs::write(page, format_log_page(&report));
-        written.with_context(|| format!("cannot write {}", page.display()))?;
-    }
-    match args.json {
-        true => say!("{}", format_json(&report)),
-        false => say!("{}", format_log_text(&report).trim_end()),
+    match print_report(&report, args.json, args.page.as_deref()) {
+        Err(error) if report.report.verdict != LogVerdict::Proved => eprintln!("error: {error:#}"),
+        printed => printed?,
     }
     Ok(report)
+}
+
+fn print_report(report: &LogAudit, as_json: bool, page: Option<&Path>) -> anyhow::Result<()> {
+    let text = if as_json { format_json(report).to_string() } else { format_log_text(report) };
+    try_write_line(format_args!("{}", text.trim_end()))
+        .context("cannot write to standard output")?;
+    let Some(page) = page else { return Ok(()) };
+    std::fs::write(page, format_log_page(report))
+        .with_context(|| format!("cannot write {}", page.display()))
 }

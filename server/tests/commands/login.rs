@@ -437,6 +437,37 @@ fn a_restore_revokes_the_tokens_that_the_provider_issued_before_it() {
     world.run("job --token new list");
 }
 
+#[test]
+fn neither_a_recovery_nor_other_settings_readmit_a_person() {
+    let [first, second] = ["none"; 2].map(TestProvider::start);
+    let mut world = ProcessDeployment::start();
+    let own = "--store auth-1";
+    let with = |provider: &TestProvider| {
+        format!(
+            "{own} --oidc-client quorate --oidc-role operator=modellers --oidc-issuer {}",
+            provider.known.url
+        )
+    };
+    world.write(
+        "ana",
+        &first.known.token(&json!({ "iat": quorate_client::clock::now_ms() / 1000 })),
+    );
+    let export = format!("log export --out - --url {}", world.authority);
+    world.kill("auth-1");
+    world.resume("auth-1", &with(&first));
+    world.run(&format!("{export} --token ana"));
+    world.kill("auth-1");
+    world.resume("auth-1", own);
+    world.fail(&export);
+    world.kill("auth-1");
+    world.resume("auth-1", &with(&second));
+    assert!(world.fail("token revoke --person oidc:ana --store auth-1").contains("--person oidc-"));
+    world.kill("auth-1");
+    world.run("authority recover --store auth-1");
+    world.resume("auth-1", &with(&first));
+    assert!(world.fail(&format!("{export} --token ana")).contains("restored from a copy"));
+}
+
 /// Tests that need a browser.
 mod external {
     use super::*;

@@ -127,6 +127,7 @@ fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
     for command in [back_up.as_str(), "store backup --store agg --out copy"] {
         assert!(world.fail(command).contains(&format!("round 0 of job {job} is missing")));
     }
+    assert!(!world.path("copy").exists());
     world.run(&format!("job delete {job} --yes"));
     world.run(&back_up);
 }
@@ -318,4 +319,45 @@ mod external {
         world.run("token keep anna --store agg");
         assert!(!is_suspended(&world, "anna"));
     }
+}
+
+#[test]
+fn a_mistyped_path_damages_no_store_and_no_key() {
+    let mut world = ProcessDeployment::start();
+    let (job, data) = (world.create("kept", 2, 1), world.write("d.csv", "1,2,3\n"));
+    let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
+    assert!(parties.iter_mut().all(ChildProcess::ends));
+    world.write("key", &("ab".repeat(32) + "\n"));
+    world.run("backup --make-key reader");
+    for file in ["key", "reader", "a/store.sqlite", "agg/operator.token"] {
+        for command in [&format!("job result {job}"), "log receipt 1 --store agg"] {
+            assert!(world.fail(&format!("{command} --out {file}")).contains("the file holds a"));
+        }
+    }
+    for _ in 0..2 {
+        world.run(&format!("job result {job} --out result.json"));
+    }
+    run_shell(&world, "cp -a agg copy");
+    assert!(world.fail(&format!("job delete {job} --yes --store copy")).contains("is a copy"));
+    world.kill("agg");
+    let aggregator = "aggregator --listen 127.0.0.1:0 --authority http://127.0.0.1:1";
+    let authority = "authority --name z --listen 127.0.0.1:0";
+    for (command, store, words) in [
+        (authority, "a", "belongs to a party"),
+        (authority, "agg", "belongs to an aggregator"),
+        (aggregator, "a", "belongs to a party"),
+        ("authority recover", "a", "belongs to a party"),
+        ("aggregator rotate", "a", "not an aggregator's"),
+        ("key rotate", "agg", "not a party's"),
+        ("doctor", "agg", "NOT_RUNNING"),
+    ] {
+        let said = world
+            .fail(&format!("{command} --store {store} --store-key key --rollback-guard guard"));
+        assert!(said.contains(words), "{command}: {said}");
+    }
+    world.run("store confirm-clock --dry-run --store agg --store-key key");
+    world.run("key show --store a --store-key key");
+    world.run("key show --store a");
+    world.resume("agg", "--store agg");
+    assert!(world.run(&format!("job result {job}")).contains("sum: [2,4,6]"));
 }

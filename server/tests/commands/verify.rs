@@ -103,8 +103,46 @@ fn the_manual_answers_an_auditors_four_questions() {
     assert_eq!((status, checks), (3, vec!["E11".to_owned()]));
     assert_eq!(report["verdict"], "damaged");
     assert!(report["findings"][0]["detail"].as_str().unwrap().contains("logs/auth-1/events"));
+    // No fault of the output changes the verdict.
+    let mut command = isolated_command(PROGRAM);
+    command
+        .args("verify logs --policy policy.txt --page no/page".split(' '))
+        .current_dir(world.folder());
+    assert_eq!(command.stdout(std::io::pipe().unwrap().1).output().unwrap().status.code(), Some(3));
+    assert_eq!(
+        command.stdout(std::fs::File::create("/dev/full").unwrap()).output().unwrap().status.code(),
+        Some(3)
+    );
     run_shell(&world, "truncate -s 100 policy.txt");
     assert_eq!(world.attempt("verify logs --policy policy.txt").status.code(), Some(3));
+}
+
+#[test]
+fn a_reused_sum_is_provable_and_as_verified_as_it_was() {
+    let world = ProcessDeployment::start();
+    world.create("ready", 2, 1);
+    let average = |scheme: &str, values: &str| {
+        world.write("job.toml", &format!("title = 't'\nscheme = '{scheme}'\nmax_parties = 3\nquorum = 3\n[average]\ndim = 2\nrounds = 1\n"));
+        let (job, data) =
+            (world.run("job create job.toml").trim().to_owned(), world.write("data.csv", values));
+        for mut bank in
+            ["bank-1", "bank-2", "bank-3"].map(|name| world.spawn(name, &data, &["--job", &job]))
+        {
+            assert!(bank.ends(), "{}", world.log("bank-1"));
+        }
+        job
+    };
+    for (scheme, values, verifiers) in [("pad", "0.1,0.2\n", 1), ("secagg-plus", "0.3,0.4\n", 0)] {
+        average(scheme, values);
+        let job = average("pad", values);
+        assert_eq!(world.log("bank-1").contains("no party has verified"), verifiers == 0);
+        world.run(&format!("log export --store agg --out {scheme}"));
+        world.run(&format!("log export --store auth-1 --with-sets --out {scheme}"));
+        world.write("policy.txt", &world.run("log policy --store bank-1"));
+        let report = world.run(&format!("verify {scheme} --policy policy.txt --job {job} --json"));
+        let report: Value = serde_json::from_str(&report).unwrap();
+        assert_eq!(report["jobs"][0]["verified_by"].as_array().unwrap().len(), verifiers);
+    }
 }
 
 #[test]

@@ -8,9 +8,10 @@ use quorate_protocols::job::JobPackage;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Books;
-use quorate_runtime::internal::Standby;
+use quorate_runtime::api::AuthorityInfo;
+use quorate_runtime::internal::{Standby, StoreOwner, find_orphaned_token, has_terms};
 use quorate_runtime::service::Service;
-use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions, folder};
+use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
 use quorate_runtime::transport::CallError;
 use quorate_service::commands::operator_args::{at, token_in};
 use quorate_service::commands::serve::parse_name;
@@ -24,7 +25,7 @@ use crate::recovery::{
     AggregatorCharges, Renewed, find_uncharged, identify_backup, most_charged, open_accounts,
     recover, replace_tls_root, rotate,
 };
-use crate::review::{ReviewDecisions, ReviewOutcome, review};
+use crate::review::{ReviewDecisions, ReviewOutcome, check_source, review};
 
 /// The store of an authority that is stopped.
 #[derive(Debug, Args)]
@@ -121,15 +122,15 @@ pub(super) enum Recovery {
 }
 
 impl Stopped {
-    async fn open(&self, older: bool) -> anyhow::Result<Store> {
-        let options = StoreOptions { older, ..self.store_args.options()? };
+    async fn open(&self, options: StoreOptions, older: bool) -> anyhow::Result<Store> {
+        let options = StoreOptions { older, ..options };
         let url = self.database.url(&options)?;
         let open = async {
             match url {
                 Some(url) => {
                     Standby::connect(&self.store, &options, url).await?.take_stopped().await
                 }
-                None => Store::open_with(&self.store, &options).await,
+                None => StoreOwner::Authority.open(&self.store, &options).await,
             }
         };
         match open.await {
@@ -141,14 +142,14 @@ impl Stopped {
     }
 
     /// The same of a store that is there.
-    async fn known(&self, older: bool) -> anyhow::Result<Store> {
+    async fn known(&self, options: StoreOptions, older: bool) -> anyhow::Result<Store> {
         if self.database.database.is_none() && !self.store.join(DATABASE).is_file() {
             bail!(
                 "{} is not a store; add its --database, or recover the authority from a backup with --backup",
                 self.store.display()
             );
         }
-        self.open(older).await
+        self.open(options, older).await
     }
 }
 
@@ -162,14 +163,14 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             if let Some(backup) = &backup {
                 check_signer(backup, signer.as_deref())?;
                 // The token marks a folder whose database is lost, which no other command may replace.
-                let token = folder::find_orphaned_token(&of.store);
-                if let Some(token) = token.filter(|_| !folder::has_terms(&of.store)) {
+                let token = find_orphaned_token(&of.store);
+                if let Some(token) = token.filter(|_| !has_terms(&of.store)) {
                     std::fs::remove_file(token)?;
                 }
             }
             let store = match backup {
-                Some(_) => of.open(false).await?,
-                None => of.known(true).await?,
+                Some(_) => of.open(of.store_args.options()?, false).await?,
+                None => of.known(of.store_args.options()?, true).await?,
             };
             let Renewed { name, epoch, parties, .. } =
                 recover(&store, backup.as_ref().map(|bytes| bytes.as_slice()), tenant).await?;
@@ -212,13 +213,13 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 accepts_forgotten_sums: accept_forgotten_sums,
                 accept_exposed,
             };
-            let store = of.known(false).await?;
+            let store = of.known(of.store_args.options_as_stored()?, false).await?;
             let outcome = review(&store, &decisions).await?;
             store.close().await;
             print_review(&outcome);
         }
         Recovery::Rotate { of, tenant, new_tls_root } => {
-            let store = of.known(false).await?;
+            let store = of.known(of.store_args.options()?, false).await?;
             let Renewed { name, epoch, .. } = rotate(&store, tenant).await?;
             if new_tls_root {
                 replace_tls_root(&store).await?;
@@ -241,15 +242,18 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             );
         }
         Recovery::Accounts { of, as_at, in_full, accept_missing_jobs } => {
+            let store = of.known(of.store_args.options_as_stored()?, false).await?;
             let mut others: Vec<Books> = Vec::new();
             for place in &as_at {
-                others.push(at(place)?.packed("/v1/accounts").await?);
+                let other = at(place)?;
+                let about: AuthorityInfo = other.json("/v1/authority").await?;
+                check_source(&store, &about.name, &about.tenant).await?;
+                others.push(other.packed("/v1/accounts").await?);
             }
             let created = match in_full {
                 Some(place) => fetch_charges(&at(&place)?, accept_missing_jobs).await?,
                 None => AggregatorCharges::default(),
             };
-            let store = of.known(false).await?;
             let unknown = find_uncharged(&store, &created.unknown).await?;
             if let Some(first) = unknown.first() {
                 let count = unknown.len();
@@ -298,6 +302,12 @@ fn print_review(outcome: &ReviewOutcome) {
     }
     if outcome.is_aggregator_removed {
         say!("the aggregator's key is outdated and removed; run `quorate invite --aggregator`");
+    }
+    if let Some(key) = outcome.unchecked_aggregator {
+        say!(
+            "the aggregator is admitted with the key {:.16}; if it has rotated since, run `quorate invite --aggregator`",
+            hex::encode(key.0)
+        );
     }
     for entry in &outcome.unconfirmed {
         let key = hex::encode(entry.verify.0);

@@ -36,6 +36,7 @@ use quorate_runtime::address::service_address;
 use quorate_runtime::api::Finding;
 use quorate_runtime::caller::{self, CallerError, Subject};
 use quorate_runtime::clock::os_rng;
+use quorate_runtime::internal::claim_token;
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind, Token};
 use quorate_runtime::store::{Batch, Store, StoreOptions};
 use quorate_runtime::transport::TOKEN_EXPIRED;
@@ -49,12 +50,12 @@ use crate::http::{Access, LocalPeer, Problem};
 pub use approval::BackupApproval;
 pub use invitations::{Granted, Invitations};
 pub use oidc::{ClientSecret, OidcSettings};
-pub use oidc::{LoginProvider, Returned, is_person};
+pub use oidc::{LoginProvider, Returned, is_person, revoke_all_logins};
 use passthrough::Passthrough;
 pub use revocation::{NO_REVOCATIONS, REVOCATIONS_HEADER};
 pub(crate) use tokens::PersonQuery;
 use tokens::{ApiToken, CallerRole};
-pub use tokens::{act, role_name, routes as token_routes};
+pub use tokens::{act, role_name, routes as token_routes, suspend_all as suspend_tokens};
 
 #[cfg(test)]
 mod tests;
@@ -306,7 +307,11 @@ impl ServiceAccess {
         let operator = RwLock::new(token.digest());
         let provider = match setup.oidc.clone() {
             Some(oidc) => {
-                Some(LoginProvider::open(store, oidc, secret(store, "sessions").await?).await?)
+                let provider =
+                    LoginProvider::open(store, oidc, secret(store, "sessions").await?).await?;
+                // One start without the provider must not admit everybody.
+                store.first_record(CLOSED, "", Vec::new()).await?;
+                Some(provider)
             }
             None => None,
         };
@@ -317,6 +322,7 @@ impl ServiceAccess {
             &folder.join(OPERATOR_TOKEN),
             &InvitationLine::Token(near.clone(), token).to_text(),
         )?;
+        claim_token(folder).with_context(|| format!("cannot write in {}", folder.display()))?;
         if let Some(root) = tls.root() {
             let pem = pem("CERTIFICATE", &root);
             private(&folder.join(ROOT_CERTIFICATE), &pem)?;
@@ -670,8 +676,8 @@ impl AccessGuard {
             Some(token) if token.is_suspended => refuse(
                 "TOKEN_SUSPENDED",
                 &format!(
-                    "the token is suspended because the service was restored from a copy; ask the operator to run \
-                     `quorate token keep {}`",
+                    "the token is suspended because the service was restored from a copy or has a new TLS root; ask the \
+                     operator to replace it, or to run `quorate token keep {}`",
                     token.name
                 ),
             ),

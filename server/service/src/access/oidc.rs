@@ -391,6 +391,11 @@ impl LoginProvider {
         Ok(Self { store: store.clone(), settings, prefix, http, known, asked, mismatch, own })
     }
 
+    /// Returns the name that a person's subject has under this provider.
+    pub(super) fn rename(&self, person: &str) -> String {
+        format!("{}{}", self.prefix, person.split_once(':').unwrap_or_default().1)
+    }
+
     /// Logs a wrong issuer, without delaying the start of the service.
     pub(super) fn check_in_background(&self) {
         let (http, issuer) = (self.http.clone(), self.settings.issuer.clone());
@@ -758,7 +763,7 @@ pub(super) fn revoke_logins(person: &str) -> Batch {
 }
 
 /// Returns the write that revokes everybody's current logins, because a restored store may lack revocations.
-pub(super) fn revoke_all_logins() -> Batch {
+pub fn revoke_all_logins() -> Batch {
     revoke_logins(EVERYBODY)
 }
 

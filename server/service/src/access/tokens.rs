@@ -112,7 +112,7 @@ impl AccessGuard {
         let names: Vec<&str> = suspended.map(|(_, token)| token.name.as_str()).collect();
         let suspended = (!names.is_empty()).then(|| {
             let what = format!(
-                "the store was restored, so these tokens are suspended: {}",
+                "the store was restored or its TLS root replaced, so these tokens are suspended: {}",
                 names.join(", ")
             );
             Finding::problem("TOKENS_SUSPENDED", &what, restore::REMEDY)
@@ -262,7 +262,7 @@ pub(super) async fn load(store: &Store) -> anyhow::Result<BTreeMap<[u8; 32], Api
 }
 
 /// Returns the writes that suspend all tokens, and the names of these tokens.
-pub(super) async fn suspend_all(store: &Store) -> anyhow::Result<(Batch, Vec<Name>)> {
+pub async fn suspend_all(store: &Store) -> anyhow::Result<(Batch, Vec<Name>)> {
     let (mut batch, mut names) = (Batch::new(), Vec::new());
     for (digest, token) in load(store).await? {
         let token = ApiToken { is_suspended: true, ..token };
@@ -496,5 +496,14 @@ async fn revoke_person(
         .unwrap_or_else(PoisonError::into_inner)
         .retain(|digest, _| !is_revoked(digest));
     guard.take_operator(operator).map_err(|error| Problem::internal(&error))?;
+    let current = guard.provider.as_ref().map(|provider| provider.rename(&person));
+    if let Some(current) = current.filter(|name| oidc::is_person(&person) && *name != person) {
+        let why = format!(
+            "{person} and {} tokens are revoked, but that name belongs to another issuer; if the person can log in at the \
+             current one, also run `quorate token revoke --person {current}`",
+            revoked.len()
+        );
+        return Err(Problem::new(StatusCode::CONFLICT, "CONFLICT", why));
+    }
     Ok(Json(revoked.into_iter().map(|(_, token)| token).collect()))
 }

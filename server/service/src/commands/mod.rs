@@ -80,7 +80,7 @@ pub fn lacks(what: &str, feature: &str) -> anyhow::Error {
     )
 }
 
-/// Standard output. If its reader has left, as `head` does, the program ends quietly.
+/// Standard output for a long listing. If its reader has left, as `head` does, the program ends quietly.
 pub struct StandardOutput;
 
 impl std::io::Write for StandardOutput {
@@ -99,11 +99,18 @@ fn exit_if_closed(error: &std::io::Error) {
     }
 }
 
+/// Prints a line. If the reader has left, the command must still finish its work and give its verdict, so that is no error.
+pub fn try_write_line(text: std::fmt::Arguments<'_>) -> std::io::Result<()> {
+    use std::io::Write as _;
+    match writeln!(std::io::stdout().lock(), "{text}") {
+        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+        written => written,
+    }
+}
+
 /// Implements [`say!`].
 pub fn write_line(text: std::fmt::Arguments<'_>) {
-    use std::io::Write as _;
-    if let Err(error) = writeln!(std::io::stdout().lock(), "{text}") {
-        exit_if_closed(&error);
+    if let Err(error) = try_write_line(text) {
         eprintln!("error: cannot write to standard output: {error}");
         std::process::exit(1);
     }

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use quorate_runtime::internal::has_copied_token;
 use quorate_runtime::invitations::{InvitationLine, KnownService, MAX_LINE_BYTES, ServiceKind};
 use quorate_runtime::service::Service;
 use quorate_runtime::transport::stay_here;
@@ -111,16 +112,26 @@ impl Operator {
 
 /// How long a service that was started just now may take to write its operator's token, on a busy machine too.
 const START: Duration = Duration::from_secs(30);
+/// The same for a copied folder, on which more often no service starts.
+const RESTART: Duration = Duration::from_secs(10);
 
 /// The token that a running service left for its operator.
 pub fn operator_of(store: &Path) -> anyhow::Result<InvitationLine> {
     let file = store.join(OPERATOR_TOKEN);
     let asked = Instant::now();
-    if !file.exists() {
+    let is_ready = || file.exists() && !has_copied_token(store);
+    let patience = if file.exists() { RESTART } else { START };
+    if !is_ready() {
         eprintln!("waiting for {}", file.display());
     }
-    while !file.exists() && asked.elapsed() < START {
+    while !is_ready() && asked.elapsed() < patience {
         std::thread::sleep(Duration::from_millis(50));
+    }
+    if has_copied_token(store) {
+        bail!(
+            "{} is a copy, and its token leads to the service of the original; start a service on the copy, or correct --store",
+            store.display()
+        );
     }
     let text = read(&file).with_context(|| {
         format!(

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use quorate_runtime::internal::{FirstSealing, may_hold_guard};
 use quorate_runtime::store::{StoreKey, StoreOptions};
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
@@ -43,13 +44,23 @@ impl StoreArgs {
         })
     }
 
+    /// As [`Self::options`], for a command that creates no secret. It must not bind the store to a mistyped key or folder,
+    /// without which the store would no longer open.
+    pub fn options_as_stored(&self) -> anyhow::Result<StoreOptions> {
+        let mut options = self.options()?;
+        options.key = options.key.map(|key| FirstSealing::Never.apply(key));
+        options.witness = options.witness.filter(|dir| may_hold_guard(dir));
+        Ok(options)
+    }
+
     fn key(&self) -> anyhow::Result<Option<StoreKey>> {
         let (from, bytes) = match (&self.store_key, &self.key_command) {
             (Some(file), _) => (format!("--store-key {}", file.display()), read(file)?),
             (None, Some(command)) => {
                 let (flag, command) = ("--key-command", command.clone());
                 let fetch = move || key_from(flag, &printed(flag, &command)?);
-                return Ok(Some(fetch()?.with_source(Arc::new(move || fetch().ok()))));
+                let key = fetch()?;
+                return Ok(Some(FirstSealing::IfStable(Arc::new(move || fetch().ok())).apply(key)));
             }
             (None, None) => {
                 let folder = std::env::var_os("CREDENTIALS_DIRECTORY");

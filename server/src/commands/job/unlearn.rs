@@ -29,6 +29,7 @@ use serde_json::json;
 
 use super::find;
 use super::opened::{MOST_EARLIER, OpenedJob, companions};
+use crate::commands::output_file::output_file;
 
 /// Maximum time to wait for an authority, which this machine may not be allowed to reach.
 const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -64,7 +65,7 @@ pub(super) struct UnlearnArgs {
     #[arg(long, value_enum, value_name = "KIND", conflicts_with = "data")]
     retrain: Option<RetrainMode>,
     /// Output file for the model or the job.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = output_file())]
     out: PathBuf,
     #[command(flatten)]
     table: TableArgs,

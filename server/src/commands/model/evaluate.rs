@@ -22,6 +22,7 @@ use serde_json::Value;
 
 use super::compare::check_new_is_better;
 use crate::commands::export_faults::{find_export_faults, require_review, split_rows};
+use crate::commands::output_file::output_file;
 use crate::commands::unusable::UnusableLimits;
 
 /// Measure a model on your own labelled rows, or compare it with another. The command sends nothing.
@@ -50,7 +51,7 @@ pub(in crate::commands) struct EvaluateArgs {
     #[command(flatten)]
     limits: UnusableLimits,
     /// Output file for the result, which `quorate drift` reads. It holds exact counts of your rows.
-    #[arg(long, value_name = "FILE.json")]
+    #[arg(long, value_name = "FILE.json", value_parser = output_file())]
     out: Option<PathBuf>,
     /// Output as JSON.
     #[arg(long)]

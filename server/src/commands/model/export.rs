@@ -12,6 +12,8 @@ use quorate_client::result_file::replace_file;
 use quorate_service::say;
 use serde_json::json;
 
+use crate::commands::output_file::output_file;
+
 /// Export a model to XGBoost, ONNX, PMML or SQL.
 #[derive(Debug, Args)]
 pub(in crate::commands) struct ExportArgs {
@@ -21,7 +23,7 @@ pub(in crate::commands) struct ExportArgs {
     #[arg(long)]
     format: ExportFormat,
     /// Output file. The default is standard output.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = output_file())]
     out: Option<PathBuf>,
     /// Export without the counts of your own rows. By default, sealed trees in XGBoost's format contain those in
     /// MODEL.covers.json, so that XGBoost computes the same reasons as `quorate predict`.

@@ -57,6 +57,7 @@ use serde_json::{Value, json};
 use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
+use super::output_file::output_file;
 use crate::commands::export_faults::{find_empty_columns, find_export_faults, require_review};
 use crate::commands::job_ids::{id_in, one_job, short};
 
@@ -254,7 +255,7 @@ struct Participation {
     insecure_noise_seed: Option<Hex32>,
     /// Output file for the values that reproduce a vertical or payments job in plaintext. INSECURE: anybody who has the
     /// file can remove the label noise, or link random ids to payments. For demonstrations only.
-    #[arg(long, value_name = "FILE.json")]
+    #[arg(long, value_name = "FILE.json", value_parser = output_file())]
     insecure_replay: Option<PathBuf>,
     /// Maximum time to retry an unreachable service, in seconds.
     #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 600)]
@@ -264,18 +265,18 @@ struct Participation {
     health_port: Option<u16>,
     /// Output file for scores. The label holder of a vertical job writes the scores of its unlabelled rows. The network
     /// of a payments job writes the scores of the payments that it queried.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     scores: Option<PathBuf>,
     /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted trees. Each party gets those
     /// of its own columns.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     reasons: Option<PathBuf>,
     /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A new model
     /// replaces it, unless it is unfinished or clearly worse on your rows. Such models, and other results such as
     /// evaluations, go to a separate file in the same folder. With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A vertical
     /// job writes only this party's weights or trees, which cannot score rows. An averaging job writes
     /// the last mean, in NumPy format if the name ends with .npy.
-    #[arg(long, value_name = "FILE.json")]
+    #[arg(long, value_name = "FILE.json", value_parser = output_file())]
     model: Option<PathBuf>,
     /// Maximum number of payments from after the training period that the network of a payments job scores. The default
     /// is all.

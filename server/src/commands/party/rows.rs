@@ -13,6 +13,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_service::say;
 use serde_json::json;
 
+use crate::commands::output_file::output_file;
 use crate::commands::rows::{texts, write};
 
 /// Arguments of `quorate party check-rows`.
@@ -24,10 +25,10 @@ pub(super) struct CheckArgs {
     /// Table with the party's rows and their classes.
     rows: PathBuf,
     /// Output file for the suspicious rows: the line number, the recorded class and the class that each row resembles.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     out: Option<PathBuf>,
     /// New file for the repaired table. Train on this file.
-    #[arg(long, value_name = "FILE.csv")]
+    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     repaired: Option<PathBuf>,
     /// Treatment of the suspicious rows in the repaired table. The default is `relabel`.
     #[arg(long, value_enum, value_name = "METHOD", requires = "repaired")]

@@ -30,6 +30,7 @@ use self::job::{BankResult, LocalJob};
 use self::workspace::{Workspace, tell};
 use super::dossier::{Dossier, StatedClaims};
 use super::job::training_flags::TrainingFlags;
+use super::output_file::output_file;
 
 const NO_PROTECTION: &str =
     "all roles run on one machine, which protects nothing; real banks each run `quorate party`";
@@ -50,7 +51,7 @@ pub(super) struct TrainArgs {
     #[arg(long, value_name = "FILE.toml")]
     schema: Vec<PathBuf>,
     /// Output file for the model. The report goes to FILE.html, and the counts for reasons to FILE.covers.json.
-    #[arg(long, value_name = "FILE.json", default_value = "model.json")]
+    #[arg(long, value_name = "FILE.json", default_value = "model.json", value_parser = output_file())]
     out: PathBuf,
     /// Output as JSON.
     #[arg(long)]

@@ -282,11 +282,13 @@ fn a_job_that_ended_under_a_slow_clock_is_kept() {
 fn a_stolen_store_fails_tls_after_the_root_is_replaced() {
     alone("restores::a_stolen_store_fails_tls_after_the_root_is_replaced", |mut world| {
         deploy_single(&mut world);
+        world.run("token create captured --role operator --store auth-1");
         world.kill("auth-1");
         fs::create_dir(world.path("stolen")).unwrap();
         assert!(world.tool("cp -a auth-1 witness-auth-1 stolen").status.success());
         world.run(&format!("authority rotate {STORE} --new-tls-root"));
         world.serve("auth-1", &authority("auth-1"));
+        assert!(world.run("token list --store auth-1").contains("SUSPENDED"));
         world.kill("agg");
         world.run_with("join --store agg", &world.run("invite --aggregator --store auth-1"));
         world.serve("agg", AGGREGATOR);

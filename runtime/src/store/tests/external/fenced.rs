@@ -109,3 +109,20 @@ async fn a_folder_and_a_database_belong_together() {
     fenced.url.clone_from(&aggregators.how.shared.as_ref().unwrap().database);
     assert!(fenced.open("b").await.err().unwrap().to_string().contains("another role"));
 }
+
+#[tokio::test]
+async fn a_copy_of_the_database_needs_a_folder_that_knows_it_or_a_recovery() {
+    let place = FencedFixture::new();
+    let first = place.open("first").await.unwrap();
+    crate::internal::note_first_location(&first).await.unwrap();
+    first.close().await;
+    place.open("standby").await.unwrap().close().await;
+    place.run_sql("UPDATE records SET value = 'table 1' WHERE kind = 'store-location'").await;
+    for _ in 0..2 {
+        assert!(matches!(place.open("new").await, Err(StoreError::RolledBack(..))));
+    }
+    place.open("standby").await.unwrap().close().await;
+    // An interrupted recovery must not make the folder a witness of the copy.
+    place.connect("new", true).await.unwrap().take_over().await.unwrap().close().await;
+    assert!(matches!(place.open("new").await, Err(StoreError::RolledBack(..))));
+}

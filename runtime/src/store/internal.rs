@@ -1,0 +1,74 @@
+//! What our own commands need of a store and its folder.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use sqlx::Connection as _;
+
+use super::folder::connect;
+use super::{DATABASE, LOCK, Store, StoreError, TERM_FILE};
+
+/// Returns the operator's token of a service that has used `dir`, if the folder has no database.
+#[must_use]
+pub fn find_orphaned_token(dir: &Path) -> Option<PathBuf> {
+    let has_rows = fs::metadata(dir.join(DATABASE)).is_ok_and(|own| own.len() > 0);
+    Some(dir.join("operator.token")).filter(|token| !has_rows && token.exists())
+}
+
+/// Returns whether `dir` belongs to an authority whose rows are in PostgreSQL.
+#[must_use]
+pub fn has_terms(dir: &Path) -> bool {
+    dir.join(TERM_FILE).exists()
+}
+
+/// As [`records`](super::folder::records), for the next few records behind the key `after`.
+pub async fn read_page(
+    dir: &Path,
+    kind: &str,
+    after: &str,
+) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
+    let sql = "SELECT key, value FROM records WHERE kind = $1 AND key > $2 ORDER BY key LIMIT 64";
+    let mut db = connect(dir, true).await?;
+    let rows = sqlx::query_as(sql).bind(kind).bind(after).fetch_all(&mut db).await?;
+    db.close().await?;
+    Ok(rows)
+}
+
+/// Records where an authority's new database is, so that a dump from before the first start counts as a copy, too.
+pub async fn note_first_location(store: &Store) -> Result<(), StoreError> {
+    if store.is_fenced()
+        && let Some(new) = store.check_location().await?
+        && !new.is_restored
+    {
+        store.commit(new.record).await?;
+    }
+    Ok(())
+}
+
+/// Returns whether `dir` has the file of a rollback guard, or cannot be listed.
+#[must_use]
+pub fn may_hold_guard(dir: &Path) -> bool {
+    match fs::read_dir(dir) {
+        Ok(files) => {
+            files.flatten().any(|file| file.path().extension().is_some_and(|own| own == "witness"))
+        }
+        Err(error) => error.kind() != ErrorKind::NotFound,
+    }
+}
+
+/// Notes that the operator's token in `dir` leads to the service of this folder. The lock file then holds its own inode,
+/// which a copy does not inherit. A command cannot test the lock instead, because that could fail a service that starts.
+pub fn claim_token(dir: &Path) -> std::io::Result<()> {
+    let lock = dir.join(LOCK);
+    fs::write(&lock, fs::metadata(&lock)?.ino().to_string())
+}
+
+/// Returns whether the operator's token in `dir` was [claimed](claim_token) in another folder.
+#[must_use]
+pub fn has_copied_token(dir: &Path) -> bool {
+    let lock = dir.join(LOCK);
+    let claimed = fs::read_to_string(&lock).ok().and_then(|text| text.parse::<u64>().ok());
+    claimed.zip(fs::metadata(&lock).ok()).is_some_and(|(inode, file)| inode != file.ino())
+}
