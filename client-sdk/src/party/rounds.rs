@@ -281,6 +281,10 @@ impl Rounds {
     /// [`PartyError::Config`] when they are of another number; failures of the store.
     pub async fn latest_mean<T: Real>(&self, values: &mut [T]) -> Result<Option<Mean>, PartyError> {
         let Some(last) = self.next.checked_sub(1) else { return Ok(None) };
+        self.party
+            .inner
+            .check_stored_totals(&self.manifest.hash().to_string(), &self.manifest)
+            .await?;
         let last = StoredRound::load(&self.party.inner, &self.manifest, last).await?;
         last.means(&self.manifest, values).await.map(Some)
     }

@@ -62,6 +62,8 @@ struct Ahead {
     stands_still: bool,
     /// Whether sums may be skipped, once that is known. Only if tags are required have the later members verified them.
     may_skip: Option<bool>,
+    /// Whether a sum after a skipped one was empty, so that the model depends on the skipped one after all.
+    needs_skipped: bool,
 }
 
 /// The results that a party has accepted, and the model that follows from them.
@@ -78,6 +80,9 @@ pub(super) struct AcceptedResults {
     has_warned: bool,
     /// Whether the last result of this run has left the model as it was.
     stands_still: bool,
+    /// Whether this run has checked a sum that is not adopted. No adopted sum, which may be unverified, can follow it.
+    has_own_sum: bool,
+    never_skips: bool,
     /// Hears how many rounds' results are stored.
     pub(super) told: Option<watch::Sender<u32>>,
     pace: Pace,
@@ -94,6 +99,8 @@ impl AcceptedResults {
             tags: BTreeMap::new(),
             has_warned: false,
             stands_still: false,
+            has_own_sum: false,
+            never_skips: false,
             told: None,
             pace: Pace::default(),
         };
@@ -199,7 +206,8 @@ impl AcceptedResults {
             events: Vec::new(),
             has_warned: self.has_warned,
             stands_still: false,
-            may_skip: None,
+            may_skip: self.never_skips.then_some(false),
+            needs_skipped: false,
         };
         let mut held: Option<Signed<ResultRecord>> = None;
         loop {
@@ -219,6 +227,11 @@ impl AcceptedResults {
         }
         if let Some(newest) = held {
             ahead = self.link(job, ahead, newest, true).await?;
+        }
+        if ahead.needs_skipped {
+            self.never_skips = true;
+            let view = self.view(job, before, None, 0).await?;
+            return Box::pin(self.take_results(job, view)).await;
         }
         let (next, mut batch) = (ahead.step.next.next_round(), Batch::new());
         for round in before..next {
@@ -275,7 +288,7 @@ impl AcceptedResults {
 
     /// Checks one result and appends it to what lies ahead; `newest` if no later one is known.
     async fn link(
-        &self,
+        &mut self,
         job: &JoinedJob<'_>,
         mut ahead: Ahead,
         record: Signed<ResultRecord>,
@@ -294,6 +307,7 @@ impl AcceptedResults {
         // The newest model follows from the moments and the last sum that changed it.
         let passed_over = purpose == Some(Purpose::Train)
             && !newest
+            && (self.has_own_sum || job.tag_key.is_none())
             && !workload.needs_every_sum()
             && workload.model_round(round.saturating_add(1)) != round;
         if passed_over && ahead.may_skip.is_none() {
@@ -302,6 +316,7 @@ impl AcceptedResults {
         if !passed_over || ahead.may_skip == Some(false) {
             let (manifest, model) = (&job.manifest, &ahead.model);
             let tag = self.begin_check(job, &ahead.step.next, &fields).await?;
+            let is_own = tag.as_ref().is_some_and(|tag| !tag.is_adopted());
             let unverified = match &tag {
                 Some(tag) if tag.is_doubted() => {
                     job.party.tag_keys.check_optional(DOUBTED)?;
@@ -319,6 +334,8 @@ impl AcceptedResults {
                 Err(error) => return Err(job.log_rejection(error.into_refusal()?).await?),
             };
             accepted = job.accept(&ahead.step.next, &record, step.hash).await?;
+            self.has_own_sum |= is_own;
+            ahead.needs_skipped |= ahead.may_skip == Some(true) && step.rows == 0;
             ahead.stands_still = step.hash == ahead.step.next.state();
             ahead.model = Arc::clone(&step.state);
             let key = job.sum_space(round);
@@ -433,8 +450,12 @@ impl AcceptedResults {
             let record = job.party.store.require_record(RESULT, &job.result_key(round)).await?;
             let fields = decode::<Signed<ResultRecord>>(&record)?.peek()?;
             let tag = self.begin_check(job, &job.machine, &fields).await?;
-            if tag.is_none() && manifest.allows_tags() && !self.has_warned {
-                let unverified = job.log_unverified(round, UNTAGGED);
+            if tag.as_ref().is_none_or(SumCheck::is_doubted)
+                && manifest.allows_tags()
+                && !self.has_warned
+            {
+                let unverified =
+                    job.log_unverified(round, if tag.is_some() { DOUBTED } else { UNTAGGED });
                 job.machine.flush(job.party.recorder(&job.id), unverified).await?;
                 job.check_stored_totals().await?;
                 self.has_warned = true;

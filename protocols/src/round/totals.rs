@@ -272,6 +272,12 @@ impl SumCheck {
         }
     }
 
+    /// Returns whether the result adopts the sum of an earlier job.
+    #[must_use]
+    pub const fn is_adopted(&self) -> bool {
+        self.is_adopted
+    }
+
     /// Returns whether the result adopts a sum that none of its members has verified.
     #[must_use]
     pub const fn is_doubted(&self) -> bool {

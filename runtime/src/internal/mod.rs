@@ -10,7 +10,7 @@ pub use throttle::ThrottledMessage;
 pub use crate::accountant::limit::{BUDGET_LIMIT, fix_limit, list_limits, open_accountant};
 pub use crate::services::proxy::FORWARD_PROXY;
 pub use crate::store::internal::{
-    claim_token, find_orphaned_token, has_copied_token, has_terms, may_hold_guard,
+    claim_folder, find_orphaned_token, has_terms, inspect_store, is_unclaimed_copy, may_hold_guard,
     note_first_location, read_page,
 };
 pub use crate::store::owner::StoreOwner;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use sqlx::Connection as _;
 
 use super::folder::connect;
-use super::{DATABASE, LOCK, Store, StoreError, TERM_FILE};
+use super::{DATABASE, LOCK, Store, StoreError, StoreOptions, StoreUse, TERM_FILE};
 
 /// Returns the operator's token of a service that has used `dir`, if the folder has no database.
 #[must_use]
@@ -36,13 +36,10 @@ pub async fn read_page(
     Ok(rows)
 }
 
-/// Records where an authority's new database is, so that a dump from before the first start counts as a copy, too.
+/// Records where a new PostgreSQL store is, so that a dump from before the first start counts as a copy, too.
 pub async fn note_first_location(store: &Store) -> Result<(), StoreError> {
-    if store.is_fenced()
-        && let Some(new) = store.check_location().await?
-        && !new.is_restored
-    {
-        store.commit(new.record).await?;
+    if !store.is_embedded() {
+        store.first_record(super::location::KIND, "", store.locate().await?.into_bytes()).await?;
     }
     Ok(())
 }
@@ -58,17 +55,22 @@ pub fn may_hold_guard(dir: &Path) -> bool {
     }
 }
 
-/// Notes that the operator's token in `dir` leads to the service of this folder. The lock file then holds its own inode,
-/// which a copy does not inherit. A command cannot test the lock instead, because that could fail a service that starts.
-pub fn claim_token(dir: &Path) -> std::io::Result<()> {
+/// Notes that a process has started in `dir`, which is therefore no mere copy. The lock file then holds its own inode, which a
+/// copy does not inherit. A command cannot test the lock instead, because that could fail a service that starts.
+pub fn claim_folder(dir: &Path) -> std::io::Result<()> {
     let lock = dir.join(LOCK);
     fs::write(&lock, fs::metadata(&lock)?.ino().to_string())
 }
 
-/// Returns whether the operator's token in `dir` was [claimed](claim_token) in another folder.
+/// Returns whether `dir` is a copy that no process has [claimed](claim_folder) yet.
 #[must_use]
-pub fn has_copied_token(dir: &Path) -> bool {
+pub fn is_unclaimed_copy(dir: &Path) -> bool {
     let lock = dir.join(LOCK);
     let claimed = fs::read_to_string(&lock).ok().and_then(|text| text.parse::<u64>().ok());
     claimed.zip(fs::metadata(&lock).ok()).is_some_and(|(inode, file)| inode != file.ino())
+}
+
+/// Opens a store for reading, and leaves its rollback guard as it is. Opening a copy in any other way locks the original out.
+pub async fn inspect_store(dir: &Path, how: &StoreOptions) -> Result<Store, StoreError> {
+    Store::open_for(StoreUse::Inspection, dir, how).await
 }

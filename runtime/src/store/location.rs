@@ -127,7 +127,7 @@ impl Store {
     }
 
     /// Returns an identifier of the database file or table, which a copy does not inherit. It does not depend on the path.
-    async fn locate(&self) -> Result<String, StoreError> {
+    pub(super) async fn locate(&self) -> Result<String, StoreError> {
         #[cfg(feature = "shared")]
         if let super::db::Conn::Postgres(db) = self.db().await?.conn() {
             return within(locate_table(db)).await;

@@ -370,6 +370,14 @@ pub struct StoreOptions {
     pub shared: Option<Places>,
 }
 
+/// Who opens a store.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum StoreUse {
+    Any,
+    Of(owner::StoreOwner),
+    Inspection,
+}
+
 /// An open store; clones share it.
 #[derive(Clone)]
 pub struct Store {
@@ -411,11 +419,11 @@ impl Store {
     /// As [`Store::open`]; [`StoreError::Sealed`] without the right key; [`StoreError::NoWitness`],
     /// [`StoreError::RolledBack`].
     pub async fn open_with(dir: &Path, how: &StoreOptions) -> Result<Self, StoreError> {
-        Self::open_for(None, dir, how).await
+        Self::open_for(StoreUse::Any, dir, how).await
     }
 
     async fn open_for(
-        owner: Option<owner::StoreOwner>,
+        purpose: StoreUse,
         dir: &Path,
         how: &StoreOptions,
     ) -> Result<Self, StoreError> {
@@ -453,12 +461,12 @@ impl Store {
         // A process killed between the write and the sync of a commit leaves one that is visible
         // now and gone after a later loss of power: nothing may be done on the strength of it.
         store.scrub().await?;
-        if let Some(owner) = owner {
+        if let StoreUse::Of(owner) = purpose {
             owner.check(&store).await?;
         }
         store.detect_log().await?;
         store.seal_all().await?;
-        store.attend(how.witness.as_deref(), how.older).await?;
+        store.attend(how.witness.as_deref(), how.older, purpose).await?;
         store.open_inputs().await?;
         Ok(store)
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{Store, StoreError, StoreOptions};
+use super::{Store, StoreError, StoreOptions, StoreUse};
 
 /// The role that a store belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,12 @@ impl StoreOwner {
     /// # Errors
     /// [`StoreError::OtherRole`]; as [`Store::open_with`].
     pub async fn open(self, dir: &Path, how: &StoreOptions) -> Result<Store, StoreError> {
-        Store::open_for(Some(self), dir, how).await
+        let store = Store::open_for(StoreUse::Of(self), dir, how).await?;
+        // A service claims its folder once it has replaced the operator's token.
+        if self == Self::Party && store.has_witness() {
+            super::internal::claim_folder(dir).map_err(StoreError::io(dir))?;
+        }
+        Ok(store)
     }
 
     /// Accepts a store that this role has used before, because earlier versions let roles share one.

@@ -146,7 +146,12 @@ impl Store {
     /// Compares the store with its witness in `dir`, and begins to note its commits there. With `older` a
     /// store that is behind is taken up all the same; from then on it opens in no other way, and
     /// [`Store::was_rolled_back`] says so, until [`Batch::renewed`].
-    pub(super) async fn attend(&self, dir: Option<&Path>, older: bool) -> Result<(), StoreError> {
+    pub(super) async fn attend(
+        &self,
+        dir: Option<&Path>,
+        older: bool,
+        purpose: super::StoreUse,
+    ) -> Result<(), StoreError> {
         let known = self.get_record(KIND, ID).await?;
         let Some(dir) = dir else {
             // Without it nobody would know that the store is an older one.
@@ -162,6 +167,10 @@ impl Store {
             None => self.first_id().await?,
         };
         let path = dir.join(format!("quorate-{id}.witness"));
+        let is_inspection = purpose == super::StoreUse::Inspection;
+        if is_inspection && new && !path.exists() {
+            return Ok(());
+        }
         let mut marks = CommitMarks::open(path.clone(), new || older)?;
         // A first use that was cut short has left a mark of nothing.
         let seen = marks.read()?.filter(|mark| !new || mark.commits > 0);
@@ -191,6 +200,9 @@ impl Store {
                 return Err(StoreError::RolledBack(self.dir().to_owned(), why));
             }
             batch = batch.put_record(KIND, OLDER, Vec::new());
+        }
+        if is_inspection {
+            return Ok(());
         }
         let run = os_rng().next_u64();
         let before = seen.map_or(run, |mark| mark.run);

@@ -53,8 +53,8 @@ pub struct Standby {
     is_synchronous: bool,
     /// Whether a database that has lost commits may be opened, for a recovery.
     accepts_older: bool,
-    /// Whether the database is a copy, and the folder is too new to tell if that copy is complete.
-    is_unchecked_copy: bool,
+    /// Whether the database is a copy on which no authority has started.
+    is_copy: bool,
 }
 
 impl Standby {
@@ -66,8 +66,7 @@ impl Standby {
         let path = dir.to_owned();
         let folder = blocking(move || prepare(&path, false)).await?;
         let mut standby = Box::pin(Self::connect_in(folder, how, url)).await?;
-        standby.is_unchecked_copy = standby.known.is_none()
-            && standby.store.check_location().await?.is_some_and(|new| new.is_restored);
+        standby.is_copy = standby.store.check_location().await?.is_some_and(|new| new.is_restored);
         Ok(standby)
     }
 
@@ -107,7 +106,7 @@ impl Standby {
             timeline,
             is_synchronous,
             accepts_older: how.older,
-            is_unchecked_copy: false,
+            is_copy: false,
         })
     }
 
@@ -226,9 +225,9 @@ impl Standby {
         let Some(latest) = latest else { return Ok(None) };
         let timelines = latest.timeline.as_ref().zip(self.timeline.as_ref());
         let may_have_lost = !self.is_synchronous && timelines.is_some_and(|(old, new)| old != new);
-        if latest.has_lost_commit
-            || ((may_have_lost || self.is_unchecked_copy) && self.accepts_older)
-        {
+        // A new or stale folder cannot tell whether the copy is complete.
+        let is_unchecked_copy = self.is_copy && self.known != Some(latest.mark);
+        if latest.has_lost_commit || ((may_have_lost || is_unchecked_copy) && self.accepts_older) {
             // The other processes may not know of the loss, and one of them may be active.
             let record =
                 sqlx::query("INSERT INTO records VALUES ($1, $2, '') ON CONFLICT DO NOTHING");
@@ -239,7 +238,7 @@ impl Standby {
                     self.reject_older("its database lacks a commit that this process has seen")
                 );
             }
-        } else if self.is_unchecked_copy {
+        } else if is_unchecked_copy {
             return Err(self.reject_older(
                 "its database is a copy, which may lack commits; after a move, first start the process that was last active, \
                  with its --store folder",

@@ -24,7 +24,7 @@ const CLOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, StoreError> {
     let mut all = authority.review_findings();
-    all.extend(compare_clocks(authority).await);
+    all.extend(check_aggregator(authority).await);
     let members = authority.parties();
     if authority.accounts_closed {
         all.push(Finding::problem(
@@ -78,12 +78,23 @@ pub(super) async fn findings(authority: &Authority) -> Result<Vec<Finding>, Stor
     Ok(all)
 }
 
-/// Returns a finding if the aggregator answers, and its clock differs so much that jobs fail.
-async fn compare_clocks(authority: &Authority) -> Option<Finding> {
+/// Returns a finding if the aggregator fails TLS, or if its clock differs so much that jobs fail. Most jobs do not need the
+/// authority to reach it.
+async fn check_aggregator(authority: &Authority) -> Option<Finding> {
     let aggregator = authority.aggregator()?;
     let url = format!("{}/v1/aggregator", aggregator.trim_end_matches('/'));
     let request = authority.http.request(Method::GET, &url).timeout(CLOCK_TIMEOUT);
-    let answer = quorate_runtime::ports::send(request).await.ok()?;
+    let answer = match quorate_runtime::ports::send(request).await {
+        Ok(answer) => answer,
+        Err(error) => {
+            let what = format!("the aggregator at {aggregator}: {:#}", anyhow::Error::from(error));
+            let remedy =
+                "if the aggregator has new keys, pass its new invitation to `quorate join` here";
+            return what
+                .contains("certificate")
+                .then(|| Finding::problem("UNREACHABLE", &what, remedy));
+        }
+    };
     let body = bounded(answer, MESSAGE_BYTES).await.ok()?;
     let info: AggregatorInfo = serde_json::from_slice(&body).ok()?;
     let apart_ms = info.now_ms?.abs_diff(now_ms());

@@ -19,8 +19,11 @@ use quorate_protocols::wire::{Name, decode_own, encode};
 use quorate_runtime::accountant::Books;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::identity::StoredIdentity;
-use quorate_runtime::internal::{BUDGET_LIMIT, joining, note_first_location};
-use quorate_runtime::store::{AuditRecord, Batch, Store, folder};
+use quorate_runtime::internal::{
+    BUDGET_LIMIT, find_orphaned_token, has_terms, joining, note_first_location,
+};
+use quorate_runtime::invitations::{InvitationLine, ServiceKind};
+use quorate_runtime::store::{AuditRecord, Batch, DATABASE, Store, folder};
 use quorate_service::access;
 use quorate_service::http::tls;
 use serde::{Deserialize, Serialize};
@@ -155,6 +158,21 @@ pub(crate) async fn name_of(store: &Store) -> anyhow::Result<Option<Name>> {
 #[doc(hidden)]
 pub async fn is_of_authority(dir: &Path) -> anyhow::Result<bool> {
     Ok(!folder::records(dir, NAME).await?.is_empty())
+}
+
+/// Rejects a folder without a store if its files may be somebody else's, because the caller will erase them.
+pub(crate) fn check_free_folder(dir: &Path) -> anyhow::Result<()> {
+    let token =
+        find_orphaned_token(dir).map(std::fs::read_to_string).transpose()?.map(Zeroizing::new);
+    let is_foreign = match token.and_then(|text| text.parse::<InvitationLine>().ok()) {
+        Some(token) => token.service().kind != ServiceKind::Authority,
+        None if has_terms(dir) || dir.join(DATABASE).exists() => false,
+        None => dir.join("blobs").read_dir().is_ok_and(|mut files| files.next().is_some()),
+    };
+    if is_foreign {
+        bail!("{} has files that are not an authority's; choose a new --store", dir.display());
+    }
+    Ok(())
 }
 
 async fn closed(store: &Store) -> anyhow::Result<Option<Books>> {
@@ -349,7 +367,8 @@ pub(crate) async fn replace_tls_root(store: &Store) -> anyhow::Result<()> {
     let (suspend, tokens) = access::suspend_tokens(store).await?;
     let body = json!({ "ended_invitations": invited, "suspended_tokens": tokens });
     let event = AuditRecord { body, ..fact(&name, "tls.replaced", 0) };
-    store.commit(batch.and(suspend).del_records(tls::KIND, "").fact(event)).await?;
+    let batch = batch.and(suspend).and(access::revoke_all_logins());
+    store.commit(batch.del_records(tls::KIND, "").fact(event)).await?;
     Ok(store.scrub().await?)
 }
 

@@ -162,7 +162,8 @@ pub(crate) async fn review(
         store.commit(batch.fact(event)).await?;
     }
     let is_history_incomplete = was_incomplete && !is_decided;
-    let unchecked_aggregator = members.aggregator.filter(|_| others.is_empty());
+    let unchecked_aggregator =
+        members.aggregator.filter(|_| others.iter().all(|other| other.aggregator.is_none()));
     Ok(ReviewOutcome {
         removed,
         unchecked_aggregator,

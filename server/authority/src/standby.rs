@@ -33,6 +33,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<()> {
     let address = listener.local_addr()?;
     drop(listener);
+    crate::recovery::check_free_folder(&config.store)?;
     let connect = || Standby::connect(&config.store, &setup.store, database);
     // A wrong address must fail the start. Later, the same error is an outage.
     let mut first = Some(connect().await?);

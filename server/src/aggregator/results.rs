@@ -1,6 +1,8 @@
 //! `GET /v1/jobs/{job}/results/{round}/leaves` and `/chunks/{index}`: opened sums. The signed record of
 //! each, of which the machine holds the newest and the store the others.
 
+use std::collections::BTreeMap;
+
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use quorate_crypto::merkle::Hash;
@@ -9,6 +11,7 @@ use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
+use quorate_runtime::api::Finding;
 use quorate_runtime::blob::{Blob, BlobError, BlobReader, WithChunks};
 use quorate_runtime::internal::read_page;
 use quorate_runtime::store::{Blobs, StoreError};
@@ -80,6 +83,34 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
     };
     let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
     Ok(BlobReader::new(store.blobs(), &space, blob))
+}
+
+/// Returns a finding if the files of a job are lost. It reads one chunk of each job, which in a bucket would take too long.
+pub(super) async fn find_damaged(aggregator: &Aggregator) -> Answer<Option<Finding>> {
+    let store = aggregator.store();
+    if store.is_shared() {
+        return Ok(None);
+    }
+    let keys = store.list_keys(RESULT, "").await?;
+    let newest: BTreeMap<&str, &str> = keys.iter().filter_map(|key| key.split_once('/')).collect();
+    for (job, round) in newest {
+        let (job, round) =
+            (routes::job_id(job)?, round.parse().map_err(|_| StoreError::BadNumber)?);
+        let key = result_key(&job, round);
+        let Some(record) = store.get_record(RESULT, &key).await? else { continue };
+        let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
+        // An erasure deletes the record first.
+        if let Err(error) =
+            BlobReader::new(store.blobs(), &result_space(&job, round), blob).chunk(0).await
+            && store.get_record(RESULT, &key).await?.is_some()
+        {
+            let what =
+                format!("the sum of round {round} of job {job} is missing or damaged ({error})");
+            let remedy = "restore the folder blobs from a backup, or delete the job";
+            return Ok(Some(Finding::problem("STORE_DAMAGED", &what, remedy)));
+        }
+    }
+    Ok(None)
 }
 
 /// Reads all sums in the copy of a store, and describes the first one that is missing or damaged.

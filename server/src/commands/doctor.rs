@@ -12,14 +12,14 @@ use quorate_client::table_memory::list_copies;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::has_terms;
+use quorate_runtime::internal::{has_terms, inspect_store, is_unclaimed_copy};
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError};
 use quorate_runtime::transport::CallError;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::service;
-use quorate_service::commands::operator_args::Operator;
+use quorate_service::commands::operator_args::{Operator, operator_of};
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
 use quorate_service::tls_dates::choose_remedy;
@@ -50,6 +50,11 @@ pub(super) async fn run(args: DoctorArgs) -> anyhow::Result<()> {
     let findings = match args.whose.folder() {
         Some(store) if !store.join(OPERATOR_TOKEN).is_file() => {
             of_party(store, &args.store_args).await?
+        }
+        // Its token leads to the service of the original.
+        Some(store) if is_unclaimed_copy(store) && operator_of(store).is_err() => {
+            let closed = of_store(store, &args.store_args).await?.err();
+            [not_started(store)].into_iter().chain(closed).collect()
         }
         _ => of_service(&args).await?,
     };
@@ -108,9 +113,21 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
     Ok(findings)
 }
 
+fn not_started(dir: &Path) -> Finding {
+    let what = format!(
+        "no process has started on {} since it was copied, restored or created",
+        dir.display()
+    );
+    Finding::problem(
+        "NOT_RUNNING",
+        &what,
+        "start it, or check the original; for an older copy, see docs/recovery.md first",
+    )
+}
+
 /// The store, opened, or why it does not open.
 async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<Store, Finding>> {
-    Ok(match Store::open_with(dir, &store_args.options_as_stored()?).await {
+    Ok(match inspect_store(dir, &store_args.options_as_stored()?).await {
         Ok(store) => Ok(store),
         Err(error @ (StoreError::RolledBack(..) | StoreError::TwoCopies(_))) => {
             Err(Finding::problem(
@@ -145,8 +162,18 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
         Err(finding) => return Ok(vec![finding]),
     };
     let (services, sealed) = (joining::services(&store).await?, store.is_sealed());
-    // A service that has never started has no operator's token either.
     let is_party = quorate_client::keys::party_of(&store).await?.is_some();
+    let is_service = !is_party
+        && store
+            .list_keys("identity", "")
+            .await?
+            .iter()
+            .any(|own| own == "authority" || own == "aggregator");
+    // Connecting as a copy would take the rollback guard from the original.
+    if is_service || is_unclaimed_copy(dir) {
+        store.close().await;
+        return Ok(vec![not_started(dir)]);
+    }
     let probed = store.probe().await;
     // The party's name only decides which unfinished jobs are listed.
     let copies = list_copies(&store, &Name::new("party")?).await?.len();

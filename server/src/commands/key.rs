@@ -10,8 +10,8 @@ use clap::{Args, Subcommand};
 use quorate_client::{joining, keys};
 use quorate_protocols::wire::Name;
 use quorate_runtime::identity::StoredIdentity;
-use quorate_runtime::internal::StoreOwner;
-use quorate_runtime::store::{Store, StoreError, StoreOptions, folder};
+use quorate_runtime::internal::{StoreOwner, inspect_store};
+use quorate_runtime::store::{Store, StoreError, folder};
 use quorate_runtime::transport::Transport;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::{address, say_waits};
@@ -70,7 +70,8 @@ enum KeyAction {
 pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
     match args.action {
         KeyAction::Rotate { store, authorities, patience, store_args } => {
-            let (store, name) = stopped(&store, &store_args.options()?).await?;
+            let (store, name) =
+                stopped(&store, StoreOwner::Party.open(&store, &store_args.options()?)).await?;
             let Some(name) = name else {
                 say!(
                     "this store has no keys enrolled at any authority, so there are none to replace"
@@ -80,7 +81,9 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
             rotate(&store, &name, authorities, Duration::from_secs(patience)).await
         }
         KeyAction::Show { store, json, store_args } => {
-            let (store, name) = open(store, &store_args).await?;
+            let how = store_args.options_as_stored()?;
+            let opened = inspect_store(&store, &how);
+            let (store, name) = named(&store, stopped(&store, opened).await?)?;
             show(&store, &name, json).await
         }
     }
@@ -88,7 +91,13 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
 
 /// The store of a stopped party, and its name.
 pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result<(Store, Name)> {
-    let (store, name) = stopped(&dir, &store_args.options_as_stored()?).await?;
+    named(
+        &dir,
+        stopped(&dir, StoreOwner::Party.open(&dir, &store_args.options_as_stored()?)).await?,
+    )
+}
+
+fn named(dir: &Path, (store, name): (Store, Option<Name>)) -> anyhow::Result<(Store, Name)> {
     let name = name.with_context(|| {
         format!(
             "{} has no party, because the name that it was started with belongs to another party",
@@ -99,7 +108,10 @@ pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result
 }
 
 /// The store of a stopped party; it has no name after every authority refused the first one.
-async fn stopped(dir: &Path, how: &StoreOptions) -> anyhow::Result<(Store, Option<Name>)> {
+async fn stopped(
+    dir: &Path,
+    opened: impl Future<Output = Result<Store, StoreError>>,
+) -> anyhow::Result<(Store, Option<Name>)> {
     let foreign = || {
         anyhow::anyhow!(
             "{} is not a party's store; to replace the keys of a service, run `quorate aggregator rotate` or `quorate authority \
@@ -110,7 +122,7 @@ async fn stopped(dir: &Path, how: &StoreOptions) -> anyhow::Result<(Store, Optio
     if !folder::is_embedded(dir) {
         return Err(foreign());
     }
-    let store = match StoreOwner::Party.open(dir, how).await {
+    let store = match opened.await {
         Err(StoreError::OtherRole(..)) => return Err(foreign()),
         // Only a service writes this file.
         Err(_) if dir.join(OPERATOR_TOKEN).exists() => return Err(foreign()),

@@ -33,6 +33,11 @@ fn recognise(head: &[u8]) -> Option<&'static str> {
     };
     let is_one_word = head.len() >= 16
         && head.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte));
+    // Of our binary outputs, only a receipt and a NumPy array can be this short.
+    let is_raw_key = text.is_empty()
+        && (16..=128).contains(&head.len())
+        && !head.starts_with(b"\xd2\x84")
+        && !head.starts_with(b"\x93NUMPY");
     if head.starts_with(b"SQLite format 3") {
         Some("a database")
     } else if head.starts_with(b"age-encryption.org/") {
@@ -40,6 +45,6 @@ fn recognise(head: &[u8]) -> Option<&'static str> {
     } else if text.parse::<InvitationLine>().is_ok() {
         Some("a token or an invitation")
     } else {
-        (is_one_word || text.lines().any(begins_key)).then_some("a key")
+        (is_raw_key || is_one_word || text.lines().any(begins_key)).then_some("a key")
     }
 }

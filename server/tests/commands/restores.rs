@@ -122,6 +122,10 @@ fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
     run_shell(&world, "rm -r agg/blobs/*/results");
     world.resume("agg", "--store agg");
     assert!(world.fail(&format!("job result {job}")).contains("STORE_DAMAGED"));
+    assert!(world.fail("doctor --store agg").contains("STORE_DAMAGED"));
+    assert!(world.fail("doctor --store whole").contains("NOT_RUNNING"));
+    run_shell(&world, "rm whole/store.sqlite*");
+    assert!(world.fail("authority recover --store whole").contains("not an authority's"));
     let reader = world.run("backup --make-key reader");
     let back_up = format!("backup --store agg --out agg.age --to {}", reader.trim());
     for command in [back_up.as_str(), "store backup --store agg --out copy"] {
@@ -329,7 +333,8 @@ fn a_mistyped_path_damages_no_store_and_no_key() {
     assert!(parties.iter_mut().all(ChildProcess::ends));
     world.write("key", &("ab".repeat(32) + "\n"));
     world.run("backup --make-key reader");
-    for file in ["key", "reader", "a/store.sqlite", "agg/operator.token"] {
+    std::fs::write(world.path("raw"), [0xf0; 32]).unwrap();
+    for file in ["key", "raw", "reader", "a/store.sqlite", "agg/operator.token"] {
         for command in [&format!("job result {job}"), "log receipt 1 --store agg"] {
             assert!(world.fail(&format!("{command} --out {file}")).contains("the file holds a"));
         }
@@ -337,7 +342,20 @@ fn a_mistyped_path_damages_no_store_and_no_key() {
     for _ in 0..2 {
         world.run(&format!("job result {job} --out result.json"));
     }
-    run_shell(&world, "cp -a agg copy");
+    assert!(
+        world
+            .spawn(
+                "b",
+                &data,
+                &["--job", &job, "--rollback-guard", world.path("b-guard").to_str().unwrap()]
+            )
+            .ends()
+    );
+    run_shell(&world, "cp -a agg copy; cp -a b b-copy");
+    assert!(world.fail("doctor --store b-copy --rollback-guard b-guard").contains("NOT_RUNNING"));
+    for store in ["b-copy", "b"] {
+        world.run(&format!("key show --store {store} --rollback-guard b-guard"));
+    }
     assert!(world.fail(&format!("job delete {job} --yes --store copy")).contains("is a copy"));
     world.kill("agg");
     let aggregator = "aggregator --listen 127.0.0.1:0 --authority http://127.0.0.1:1";

@@ -117,24 +117,28 @@ fn the_manual_answers_an_auditors_four_questions() {
     assert_eq!(world.attempt("verify logs --policy policy.txt").status.code(), Some(3));
 }
 
+/// Runs a job with one round for each line of `values`.
+fn run_average(world: &ProcessDeployment, scheme: &str, values: &str) -> String {
+    let table = format!("[average]\ndim = 2\nrounds = {}\n", values.lines().count());
+    world.write(
+        "job.toml",
+        &format!("title = 't'\nscheme = '{scheme}'\nmax_parties = 3\nquorum = 3\n{table}"),
+    );
+    let (job, data) = (world.run("job create job.toml"), world.write("data.csv", values));
+    let spawn = |name| world.spawn(name, &data, &["--job", job.trim(), "--weight", "1"]);
+    for mut bank in ["bank-1", "bank-2", "bank-3"].map(spawn) {
+        assert!(bank.ends(), "{}", world.log("bank-1"));
+    }
+    job.trim().to_owned()
+}
+
 #[test]
 fn a_reused_sum_is_provable_and_as_verified_as_it_was() {
     let world = ProcessDeployment::start();
     world.create("ready", 2, 1);
-    let average = |scheme: &str, values: &str| {
-        world.write("job.toml", &format!("title = 't'\nscheme = '{scheme}'\nmax_parties = 3\nquorum = 3\n[average]\ndim = 2\nrounds = 1\n"));
-        let (job, data) =
-            (world.run("job create job.toml").trim().to_owned(), world.write("data.csv", values));
-        for mut bank in
-            ["bank-1", "bank-2", "bank-3"].map(|name| world.spawn(name, &data, &["--job", &job]))
-        {
-            assert!(bank.ends(), "{}", world.log("bank-1"));
-        }
-        job
-    };
     for (scheme, values, verifiers) in [("pad", "0.1,0.2\n", 1), ("secagg-plus", "0.3,0.4\n", 0)] {
-        average(scheme, values);
-        let job = average("pad", values);
+        run_average(&world, scheme, values);
+        let job = run_average(&world, "pad", values);
         assert_eq!(world.log("bank-1").contains("no party has verified"), verifiers == 0);
         world.run(&format!("log export --store agg --out {scheme}"));
         world.run(&format!("log export --store auth-1 --with-sets --out {scheme}"));
@@ -143,6 +147,18 @@ fn a_reused_sum_is_provable_and_as_verified_as_it_was() {
         let report: Value = serde_json::from_str(&report).unwrap();
         assert_eq!(report["jobs"][0]["verified_by"].as_array().unwrap().len(), verifiers);
     }
+}
+
+#[test]
+fn a_late_party_does_not_skip_a_reused_sum() {
+    let world = ProcessDeployment::start();
+    world.create("ready", 2, 1);
+    let (mut job, data) = (String::new(), world.path("data.csv"));
+    for (scheme, values) in [("secagg-plus", "0.1,0.2\n"), ("pad", "0.1,0.2\n0.3,0.4\n")] {
+        job = run_average(&world, scheme, values);
+    }
+    assert!(!world.spawn("late", &data, &["--job", &job, "--require-verified"]).ends());
+    assert!(world.log("late").contains("no party has verified"), "{}", world.log("late"));
 }
 
 #[test]

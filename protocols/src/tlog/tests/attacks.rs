@@ -340,6 +340,13 @@ fn a_bank_finds_a_broken_receipt_and_another_result() {
         let job = world.run(1, &ALL[1..]).manifest;
         world.records.receipts.insert(job, BTreeSet::from([(1, 0)]));
     });
+    let mut restored = honest();
+    let kept = restored.logs[AGGREGATOR].entries.len();
+    restored.logs[AGGREGATOR].restore(kept);
+    let job = restored.run(1, &ALL[1..]).manifest;
+    restored.records.receipts.insert(job, BTreeSet::from([(1, 0)]));
+    restored.cosign(3);
+    assert_eq!(restored.verify().verdict, Incomplete);
     assert_lie(E9, Contradiction, |world| world.results[0].previous = Hash([1; 32]));
     // The record that the bank accepted is logged, but it omits a member of its set.
     assert_lie(E9, Contradiction, |world| {

@@ -169,6 +169,16 @@ impl<'a> JobAudit<'a> {
         audit
     }
 
+    fn was_restarted(&self, log: &CheckedLog<'_>) -> bool {
+        log.jobs.get(&self.job).is_some_and(|own| log.was_restarted(own.first))
+    }
+
+    /// Returns whether the aggregator's log shows that it has forgotten nothing of this job.
+    pub(super) fn has_whole_aggregator(&self) -> bool {
+        !self.is_unlogged
+            && self.list_logs().any(|(log, _)| log.is_aggregator() && !self.was_restarted(log))
+    }
+
     fn find_entries(&self, service: &Name) -> Option<&'a JobEntries> {
         self.logs.iter().find(|log| log.service == *service)?.jobs.get(&self.job)
     }
@@ -441,12 +451,11 @@ impl<'a> JobAudit<'a> {
     /// Compares the sets that the services name, and reads the members of each released set.
     fn check_sets(&self, report: &mut LogAudit) -> ReleasedSets {
         let name = &self.name;
-        let was_restarted = |log: &CheckedLog<'_>| {
-            log.jobs.get(&self.job).is_some_and(|own| log.was_restarted(own.first))
-        };
         let frozen: BTreeMap<(u32, u16), (bool, Hash)> = self
             .list_steps(StepKind::Frozen)
-            .map(|(log, _, step)| ((step.round, step.attempt), (was_restarted(log), step.freeze)))
+            .map(|(log, _, step)| {
+                ((step.round, step.attempt), (self.was_restarted(log), step.freeze))
+            })
             .collect();
         let (mut sets, mut first, mut unknown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (log, seq, step) in self.list_steps(StepKind::Release) {

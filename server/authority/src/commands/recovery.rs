@@ -22,8 +22,8 @@ use serde::Deserialize;
 use super::DatabaseArgs;
 use crate::encrypted;
 use crate::recovery::{
-    AggregatorCharges, Renewed, find_uncharged, identify_backup, most_charged, open_accounts,
-    recover, replace_tls_root, rotate,
+    AggregatorCharges, Renewed, check_free_folder, find_uncharged, identify_backup, most_charged,
+    open_accounts, recover, replace_tls_root, rotate,
 };
 use crate::review::{ReviewDecisions, ReviewOutcome, check_source, review};
 
@@ -160,6 +160,7 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 Some((backup, identity)) => Some(encrypted::open(&backup, &identity)?),
                 None => None,
             };
+            check_free_folder(&of.store)?;
             if let Some(backup) = &backup {
                 check_signer(backup, signer.as_deref())?;
                 // The token marks a folder whose database is lost, which no other command may replace.

@@ -36,7 +36,7 @@ use quorate_runtime::address::service_address;
 use quorate_runtime::api::Finding;
 use quorate_runtime::caller::{self, CallerError, Subject};
 use quorate_runtime::clock::os_rng;
-use quorate_runtime::internal::claim_token;
+use quorate_runtime::internal::claim_folder;
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind, Token};
 use quorate_runtime::store::{Batch, Store, StoreOptions};
 use quorate_runtime::transport::TOKEN_EXPIRED;
@@ -322,7 +322,7 @@ impl ServiceAccess {
             &folder.join(OPERATOR_TOKEN),
             &InvitationLine::Token(near.clone(), token).to_text(),
         )?;
-        claim_token(folder).with_context(|| format!("cannot write in {}", folder.display()))?;
+        claim_folder(folder).with_context(|| format!("cannot write in {}", folder.display()))?;
         if let Some(root) = tls.root() {
             let pem = pem("CERTIFICATE", &root);
             private(&folder.join(ROOT_CERTIFICATE), &pem)?;

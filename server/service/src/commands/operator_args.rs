@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use quorate_runtime::internal::has_copied_token;
+use quorate_runtime::internal::is_unclaimed_copy;
 use quorate_runtime::invitations::{InvitationLine, KnownService, MAX_LINE_BYTES, ServiceKind};
 use quorate_runtime::service::Service;
 use quorate_runtime::transport::stay_here;
@@ -119,7 +119,7 @@ const RESTART: Duration = Duration::from_secs(10);
 pub fn operator_of(store: &Path) -> anyhow::Result<InvitationLine> {
     let file = store.join(OPERATOR_TOKEN);
     let asked = Instant::now();
-    let is_ready = || file.exists() && !has_copied_token(store);
+    let is_ready = || file.exists() && !is_unclaimed_copy(store);
     let patience = if file.exists() { RESTART } else { START };
     if !is_ready() {
         eprintln!("waiting for {}", file.display());
@@ -127,7 +127,7 @@ pub fn operator_of(store: &Path) -> anyhow::Result<InvitationLine> {
     while !is_ready() && asked.elapsed() < patience {
         std::thread::sleep(Duration::from_millis(50));
     }
-    if has_copied_token(store) {
+    if is_unclaimed_copy(store) {
         bail!(
             "{} is a copy, and its token leads to the service of the original; start a service on the copy, or correct --store",
             store.display()

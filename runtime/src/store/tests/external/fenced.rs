@@ -118,8 +118,8 @@ async fn a_copy_of_the_database_needs_a_folder_that_knows_it_or_a_recovery() {
     first.close().await;
     place.open("standby").await.unwrap().close().await;
     place.run_sql("UPDATE records SET value = 'table 1' WHERE kind = 'store-location'").await;
-    for _ in 0..2 {
-        assert!(matches!(place.open("new").await, Err(StoreError::RolledBack(..))));
+    for folder in ["new", "new", "first"] {
+        assert!(matches!(place.open(folder).await, Err(StoreError::RolledBack(..))));
     }
     place.open("standby").await.unwrap().close().await;
     // An interrupted recovery must not make the folder a witness of the copy.
