@@ -239,6 +239,8 @@ fn change_results(bytes: &mut [u8], change: fn(&mut Vec<Signed<ResultRecord>>)) 
     let start = bytes.windows(4).position(|four| four == b"\r\n\r\n").map_or(0, |end| end + 4);
     let body = bytes[start..].strip_prefix(&[TAGS_FIRST])?;
     let ((mut tags, mut view), _) = decode_first::<(Vec<Option<Tag>>, PartyView)>(body).ok()?;
+    // The zeros of a downloaded sum also read as a view.
+    view.results.first()?;
     change(&mut view.results);
     tags = view.results.iter().map(|own| tags[own.peek().unwrap().round as usize]).collect();
     let changed = encode(&(TAGS_FIRST, tags, view));

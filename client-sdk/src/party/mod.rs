@@ -90,7 +90,7 @@ use quorate_protocols::role::Role;
 use quorate_protocols::round::messages::{Join, Message, ResultRecord};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode};
 use quorate_protocols::workload::Workload;
-use quorate_runtime::internal::open_accountant;
+use quorate_runtime::internal::{close_limits, open_accountant};
 use tokio::sync::watch;
 
 use crate::accountant::{Accountant, BudgetError};
@@ -373,6 +373,9 @@ impl Party {
         let http = Transport::new(config.patience)?
             .telling(move |error| throttle.say(&PartyEvent::Waiting { why: error.to_string() }));
         keys::pin_party(&store, &config.name).await?;
+        if store.was_rolled_back().await? {
+            close_limits(&store, config.max_epsilon.map(|_| &data_set)).await?;
+        }
         store.seal_inputs().await?;
         joining::trust(&store, &http).await?;
         let ServiceAnswer { info: aggregator, accepts } =

@@ -1,6 +1,6 @@
 //! Implements the limit that an owner sets once for a privacy budget, and that the store remembers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::{Deserialize, Serialize};
@@ -66,6 +66,23 @@ pub async fn open_accountant(
 /// Failures of the store.
 pub async fn fix_limit(store: &Store, data_set: &Name, epsilon: f64) -> Result<(), StoreError> {
     BudgetLimit { epsilon, is_fixed: true }.write(store, data_set.as_str()).await
+}
+
+/// Sets a party's limits to 0 after a rollback, which may have lost charges. `flagged` is a data set that has a limit in this run.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn close_limits(store: &Store, flagged: Option<&Name>) -> Result<(), StoreError> {
+    let mut data_sets = BTreeSet::from_iter(store.list_keys(BUDGET_LIMIT, "").await?);
+    data_sets.extend(flagged.map(Name::to_string));
+    for data_set in data_sets {
+        BudgetLimit { epsilon: 0.0, is_fixed: true }.write(store, &data_set).await?;
+        tracing::warn!(
+            "this older store may lack charges, so the limit of data set {data_set} is now 0; set a limit that allows for \
+             the later jobs with `quorate party budget --limit`"
+        );
+    }
+    Ok(())
 }
 
 /// Returns the limits in a party's store, by data set.

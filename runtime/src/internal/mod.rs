@@ -7,7 +7,9 @@ pub mod vectors;
 use chrono::{DateTime, Utc};
 pub use throttle::ThrottledMessage;
 
-pub use crate::accountant::limit::{BUDGET_LIMIT, fix_limit, list_limits, open_accountant};
+pub use crate::accountant::limit::{
+    BUDGET_LIMIT, close_limits, fix_limit, list_limits, open_accountant,
+};
 pub use crate::services::proxy::FORWARD_PROXY;
 pub use crate::store::internal::{
     claim_folder, find_orphaned_token, has_terms, inspect_store, is_unclaimed_copy, may_hold_guard,

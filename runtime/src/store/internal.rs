@@ -41,6 +41,13 @@ pub async fn note_first_location(store: &Store) -> Result<(), StoreError> {
     if !store.is_embedded() {
         store.first_record(super::location::KIND, "", store.locate().await?.into_bytes()).await?;
     }
+    #[cfg(feature = "shared")]
+    if let Some(shared) = store.shared()
+        && let Some(timeline) = store.check_timeline(shared).await?
+        && !timeline.is_restored
+    {
+        store.commit(timeline.record).await?;
+    }
     Ok(())
 }
 

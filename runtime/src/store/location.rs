@@ -91,7 +91,7 @@ impl Store {
 
     /// Returns `None` if PostgreSQL is on its recorded timeline or hides its timeline.
     #[cfg(feature = "shared")]
-    async fn check_timeline(
+    pub(super) async fn check_timeline(
         &self,
         shared: &SharedDatabase,
     ) -> Result<Option<NewStoreLocation>, StoreError> {

@@ -206,7 +206,7 @@ impl Standby {
         );
         begin.bind(id).bind(recovered_ms).bind(&self.timeline).execute(&mut *tx).await?;
         tx.commit().await?;
-        let term = TermMark { first_id, id, recovered_ms, commits: 0 };
+        let term = TermMark { first_id, id, recovered_ms, commits: 0, is_own: true };
         term.save(self.store.dir()).await?;
         session.term = Some(term);
         Ok(None)
@@ -225,8 +225,9 @@ impl Standby {
         let Some(latest) = latest else { return Ok(None) };
         let timelines = latest.timeline.as_ref().zip(self.timeline.as_ref());
         let may_have_lost = !self.is_synchronous && timelines.is_some_and(|(old, new)| old != new);
-        // A new or stale folder cannot tell whether the copy is complete.
-        let is_unchecked_copy = self.is_copy && self.known != Some(latest.mark);
+        // Only one folder may vouch for a copy, or the copy could start twice.
+        let is_writer = self.known == Some(TermMark { is_own: true, ..latest.mark });
+        let is_unchecked_copy = self.is_copy && !is_writer;
         if latest.has_lost_commit || ((may_have_lost || is_unchecked_copy) && self.accepts_older) {
             // The other processes may not know of the loss, and one of them may be active.
             let record =
@@ -248,7 +249,7 @@ impl Standby {
                 "PostgreSQL was promoted or restored, and may have lost commits; if it replicates synchronously, add \
                  synchronous_replication=true to --database",
             ));
-        } else if self.known != Some(latest.mark) {
+        } else if !is_writer && self.known != Some(latest.mark) {
             // If replication stalls, ending a session reveals a commit that no replica has, and a promotion then counts as a
             // loss. That false alarm is the safe side: such a commit looks like one that the authority has acted on.
             latest.mark.save(self.store.dir()).await?;

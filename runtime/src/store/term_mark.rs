@@ -11,7 +11,7 @@ use sqlx::{PgConnection, Row as _};
 
 use super::{StoreError, TERM_FILE, blocking, replace_file};
 
-/// A commit of an authority's database. The fields are those of the table `terms`.
+/// A commit of an authority's database. The numbers are those of the table `terms`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TermMark {
     /// The id of the first term, which identifies the database and its copies.
@@ -19,6 +19,9 @@ pub(super) struct TermMark {
     pub(super) id: i64,
     pub(super) recovered_ms: i64,
     pub(super) commits: i64,
+    /// Whether the process of this folder made the commit.
+    #[serde(default)]
+    pub(super) is_own: bool,
 }
 
 impl TermMark {
@@ -66,6 +69,7 @@ impl LatestTerm {
             id: row.try_get(1)?,
             recovered_ms: row.try_get(2)?,
             commits: row.try_get(3)?,
+            is_own: false,
         };
         let kept: Option<i64> = row.try_get(6)?;
         let has_lost_commit = known.is_some_and(|known| {

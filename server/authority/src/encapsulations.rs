@@ -28,9 +28,15 @@ pub(super) async fn load(
     keys: &[&StoredIdentity],
 ) -> anyhow::Result<()> {
     for (name, record) in store.list_records(ENCAPSULATION, "").await? {
-        let own_epoch: u32 = name.rsplit('/').next().unwrap_or_default().parse()?;
+        let [party, theirs, ours] = Vec::from_iter(name.split('/'))[..] else {
+            anyhow::bail!("the record {name} is damaged")
+        };
+        members.note_hybrid(&Name::new(party)?, (theirs.parse()?, ours.parse()?));
+        // A recovery keeps only the names of these records.
+        if record.is_empty() {
+            continue;
+        }
         let sent = decode_own::<Signed<Encapsulation>>(&record)?.peek()?;
-        members.note_hybrid(&sent.entry, own_epoch);
         if let Some(keys) = keys.iter().find(|keys| keys.identity.exchange_key() == sent.authority)
         {
             keys.identity.add_hybrid(&sent.entry.exchange, sent.open(&keys.identity)?);
@@ -66,7 +72,11 @@ async fn keep(authority: &Authority, signed: &Signed<Encapsulation>) -> Answer<(
         return Err(Rejection::new(Code::Duplicate, why).into());
     }
     let batch = Batch::new().put_record(ENCAPSULATION, &name, record);
-    authority.change(batch, |members| members.note_hybrid(&sent.entry, own_epoch)).await?;
+    authority
+        .change(batch, |members| {
+            members.note_hybrid(&sent.entry.party, (sent.entry.epoch, own_epoch))
+        })
+        .await?;
     identity.add_hybrid(&sent.entry.exchange, secret);
     Ok(())
 }

@@ -88,8 +88,8 @@ impl Members {
         self.keys.get(party)
     }
 
-    pub(super) fn note_hybrid(&mut self, party: &RosterEntry, own_epoch: u32) {
-        self.hybrid.entry(party.party.clone()).or_default().insert((party.epoch, own_epoch));
+    pub(super) fn note_hybrid(&mut self, party: &Name, epochs: (u32, u32)) {
+        self.hybrid.entry(party.clone()).or_default().insert(epochs);
     }
 
     /// Returns the parties that have had keys without an encapsulation, and so may have run a version without tags. Each comes
@@ -342,7 +342,7 @@ mod tests {
                 verify: keys.verify_key(),
                 exchange: keys.exchange_key(),
             };
-            members.note_hybrid(&entry, 100);
+            members.note_hybrid(&party, (0, 100));
             members
                 .about
                 .insert(party.clone(), MemberDetails { enrolled_ms, ..members.details(&party) });

@@ -46,7 +46,7 @@ const LASTING: [&str; 13] = [
     PARTY,
     COMPANIONS,
     MEMBER,
-    // The new keys open none of these, but they show which parties must stay hybrid.
+    // Their names show which parties must stay hybrid.
     ENCAPSULATION,
     INVITED_AGGREGATOR,
     TAGGING_AGGREGATOR,
@@ -124,7 +124,11 @@ impl Lasting {
         let key = public(&name, &keys);
         let mut records = Vec::new();
         for kind in LASTING {
-            let of_kind = store.list_records(kind, "").await?;
+            let mut of_kind = store.list_records(kind, "").await?;
+            if kind == ENCAPSULATION {
+                // With the signature key, a quantum computer would open them.
+                of_kind.iter_mut().for_each(|(_, value)| value.clear());
+            }
             records.extend(of_kind.into_iter().map(|(key, value)| (kind.to_owned(), key, value)));
         }
         let mut running = closed(store).await?.unwrap_or_default();
@@ -428,4 +432,26 @@ pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> 
         .commit(books.write(Batch::new()).del_record(CLOSED_ACCOUNTS, "").fact(audit_event))
         .await?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_backup_names_hybrid_parties_without_their_encapsulations() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        let batch = Batch::new().put_record(NAME, "", b"a".to_vec()).put_record(
+            ENCAPSULATION,
+            "bank/0/0",
+            vec![7; 64],
+        );
+        store.commit(StoredIdentity::generate(0).put(batch, IDENTITY)).await.unwrap();
+        let lasting = decode_backup(&backup(&store).await.unwrap()).unwrap();
+        assert_eq!(
+            lasting.records[1..],
+            [(ENCAPSULATION.to_owned(), "bank/0/0".to_owned(), Vec::new())]
+        );
+    }
 }

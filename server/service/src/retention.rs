@@ -104,13 +104,8 @@ impl RetentionClock {
                 let newest = store.facts_before(u64::MAX, 1).await?;
                 newest.first().map_or_else(now_ms, |event| event.fact.at_ms)
             }
-            (stored, None) => {
-                // After a jump of the clock, the newest event would be a wrong stand-in.
-                if stored.is_some_and(|stored| !stored.is_paused) {
-                    store.commit(Batch::new().del_record(CLOCK, "")).await?;
-                }
-                0
-            }
+            // The record stays, because the clock may jump while nothing checks it.
+            (_, None) => 0,
         };
         let (store, service) = (store.clone(), service.clone());
         let (trusted, dates) = ((at_ms, Instant::now()), JobDates::default());
@@ -262,11 +257,11 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_start_without_retain_does_not_end_a_pause() {
+    async fn a_start_without_retain_keeps_the_trusted_time() {
         let dir = tempfile::tempdir().unwrap();
         let (store, name) = (Store::open(dir.path()).await.unwrap(), Name::new("a").unwrap());
-        let paused = TrustedTime { at_ms: 1, is_paused: true, retain_ms: None, behind_ms: None };
-        store.commit(paused.put().fact(paused.event("a"))).await.unwrap();
+        let time = TrustedTime { at_ms: 1, is_paused: false, retain_ms: None, behind_ms: None };
+        store.commit(time.put().fact(time.event("a"))).await.unwrap();
         RetentionClock::open(&store, &name, None).await.unwrap();
         let mut clock = RetentionClock::open(&store, &name, Some(LOOK)).await.unwrap();
         assert!(clock.check(LEAST_JUMP_MS).await.unwrap().is_paused);

@@ -116,7 +116,7 @@ impl PrincipalDirectory for Aggregator {
         Box::pin(async {
             let mut all = [self.authorities.findings().await, self.forgotten.findings()].concat();
             all.extend(self.find_suspended().await?);
-            all.extend(super::results::find_damaged(self).await?);
+            all.extend(super::results::find_damaged(self.store()).await);
             Ok(all)
         })
     }

@@ -2,6 +2,7 @@
 //! each, of which the machine holds the newest and the store the others.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
@@ -14,7 +15,7 @@ use quorate_protocols::wire::{Signed, decode};
 use quorate_runtime::api::Finding;
 use quorate_runtime::blob::{Blob, BlobError, BlobReader, WithChunks};
 use quorate_runtime::internal::read_page;
-use quorate_runtime::store::{Blobs, StoreError};
+use quorate_runtime::store::{Blobs, Store, StoreError};
 use quorate_service::driver::{Driver, Failure};
 use quorate_service::http::Problem;
 use quorate_service::http::blob::download_response;
@@ -85,12 +86,21 @@ pub(super) async fn reader(aggregator: &Aggregator, job: &Hash, round: u32) -> A
     Ok(BlobReader::new(store.blobs(), &space, blob))
 }
 
-/// Returns a finding if the files of a job are lost. It reads one chunk of each job, which in a bucket would take too long.
-pub(super) async fn find_damaged(aggregator: &Aggregator) -> Answer<Option<Finding>> {
-    let store = aggregator.store();
-    if store.is_shared() {
-        return Ok(None);
-    }
+/// Returns a finding if the files of a job are lost. It reads only the end of each job's last sum.
+pub(super) async fn find_damaged(store: &Store) -> Option<Finding> {
+    const PATIENCE: Duration = Duration::from_secs(3);
+    let read = tokio::time::timeout(PATIENCE, read_last_chunks(store)).await;
+    read.ok().and_then(Result::ok).unwrap_or_else(|| {
+        let what = "the store is slow or large, so the sums of some jobs were not checked";
+        Some(Finding::advice(
+            "STORE_UNAVAILABLE",
+            what,
+            "after a restore, try `quorate job result` for the jobs that matter",
+        ))
+    })
+}
+
+async fn read_last_chunks(store: &Store) -> Answer<Option<Finding>> {
     let keys = store.list_keys(RESULT, "").await?;
     let newest: BTreeMap<&str, &str> = keys.iter().filter_map(|key| key.split_once('/')).collect();
     for (job, round) in newest {
@@ -99,14 +109,21 @@ pub(super) async fn find_damaged(aggregator: &Aggregator) -> Answer<Option<Findi
         let key = result_key(&job, round);
         let Some(record) = store.get_record(RESULT, &key).await? else { continue };
         let blob = Blob::from_record(&record).map_err(|error| Problem::internal(&error))?;
+        let last = blob.leaves().len().saturating_sub(1) as u64;
+        let read =
+            BlobReader::new(store.blobs(), &result_space(&job, round), blob).chunk(last).await;
+        if let Err(BlobError::Store(outage @ (StoreError::Blob(_) | StoreError::Interrupted))) =
+            read
+        {
+            return Err(outage.into());
+        }
         // An erasure deletes the record first.
-        if let Err(error) =
-            BlobReader::new(store.blobs(), &result_space(&job, round), blob).chunk(0).await
+        if let Err(error) = read
             && store.get_record(RESULT, &key).await?.is_some()
         {
             let what =
                 format!("the sum of round {round} of job {job} is missing or damaged ({error})");
-            let remedy = "restore the folder blobs from a backup, or delete the job";
+            let remedy = "restore the folder blobs or the bucket from a backup, or delete the job";
             return Ok(Some(Finding::problem("STORE_DAMAGED", &what, remedy)));
         }
     }

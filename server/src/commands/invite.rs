@@ -13,7 +13,6 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::invitations::{Invited, ServiceKind};
 use quorate_service::commands::operator_args::Operator;
 use quorate_service::commands::serve::parse_name;
-use quorate_service::say;
 use serde_json::json;
 
 use super::switched::{is_open, say_switched};
@@ -102,11 +101,12 @@ pub(super) async fn run(args: InviteArgs) -> anyhow::Result<()> {
     }
     let (texts, objects): (Vec<_>, Vec<_>) = results.into_iter().unzip();
     if args.json {
-        say!("{}", json!(objects));
+        writeln!(io::stdout(), "{}", json!(objects))?;
         return Ok(());
     }
     ensure!(!texts.is_empty(), "no party is enrolled at {}", known.name);
-    say!("{}", texts.join("\n"));
+    // This may be the only copy, so a closed pipe is an error.
+    writeln!(io::stdout(), "{}", texts.join("\n"))?;
     Ok(())
 }
 

@@ -238,6 +238,11 @@ async fn mark_restored(args: &StoppedStoreArgs) -> anyhow::Result<()> {
         "it also suspends all unfinished jobs; cancel those that were cancelled after the copy was made, and run `quorate \
          store resume JOB...` for the others"
     );
+    if !args.shared.is_given()
+        && let Some(lost) = crate::aggregator::find_lost_sum(&args.store).await?
+    {
+        bail!("the restored store is incomplete, because {lost}");
+    }
     Ok(())
 }
 

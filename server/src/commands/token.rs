@@ -144,8 +144,9 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                     let mut out = std::io::stdout();
                     out.write_all(line.as_bytes()).and_then(|()| out.flush())?;
                 }
-                Some(line) => say!("{line}"),
-                None => say!("{made}"),
+                // This is the only copy, so a closed pipe is an error.
+                Some(line) => writeln!(std::io::stdout(), "{line}")?,
+                None => writeln!(std::io::stdout(), "{made}")?,
             }
         }
         TokenAction::List { person, operator, json } => {

@@ -119,7 +119,8 @@ fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
     assert!(parties.iter_mut().all(ChildProcess::ends));
     world.run("store backup --store agg --out whole");
     world.kill("agg");
-    run_shell(&world, "rm -r agg/blobs/*/results");
+    run_shell(&world, "rm -r agg/blobs/*/results; cp -a agg cut");
+    assert!(world.fail("store restored --store cut").contains("is incomplete"));
     world.resume("agg", "--store agg");
     assert!(world.fail(&format!("job result {job}")).contains("STORE_DAMAGED"));
     assert!(world.fail("doctor --store agg").contains("STORE_DAMAGED"));
@@ -378,4 +379,25 @@ fn a_mistyped_path_damages_no_store_and_no_key() {
     world.run("key show --store a");
     world.resume("agg", "--store agg");
     assert!(world.run(&format!("job result {job}")).contains("sum: [2,4,6]"));
+}
+
+#[test]
+fn a_restore_refunds_no_budget_of_a_party() {
+    let world = ProcessDeployment::start();
+    let guard = world.path("guard").display().to_string();
+    let sum = |values: &str| {
+        let (job, data) = (world.create("sum", 2, 1), world.write("d.csv", values));
+        let mut parties = ["a", "b"]
+            .map(|name| world.spawn(name, &data, &["--job", &job, "--rollback-guard", &guard]));
+        assert!(parties.iter_mut().all(ChildProcess::ends));
+    };
+    let budget = "party budget --store a --rollback-guard guard";
+    sum("1,2,3\n");
+    world.run(&format!("{budget} --limit 2"));
+    run_shell(&world, "cp -a a copy");
+    sum("4,5,6\n");
+    assert!(world.run(budget).contains("the limit is epsilon 2"));
+    run_shell(&world, "rm -r a; mv copy a");
+    sum("7,8,9\n");
+    assert!(world.run(budget).contains("the limit is epsilon 0"));
 }

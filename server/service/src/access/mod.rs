@@ -22,7 +22,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use axum::http::header::AUTHORIZATION;
@@ -239,6 +239,8 @@ pub struct AccessGuard {
     /// The service as commands on this machine know it.
     near: KnownService,
     tokens: RwLock<BTreeMap<[u8; 32], ApiToken>>,
+    /// When the read of `tokens` began.
+    tokens_read: std::sync::Mutex<Instant>,
     /// Held while a token gets its name.
     naming: tokio::sync::Mutex<()>,
     people: OnceLock<Weak<dyn PrincipalDirectory>>,
@@ -329,6 +331,7 @@ impl ServiceAccess {
         }
         let guard = AccessGuard {
             tokens: RwLock::new(tokens::load(store).await?),
+            tokens_read: Instant::now().into(),
             closed: AtomicBool::new(store.get_record(CLOSED, "").await?.is_some()),
             store: store.clone(),
             enrolment: setup.enrolment.or((access == Access::Anyone).then_some(Enrolment::Open)),
@@ -511,9 +514,17 @@ impl AccessGuard {
     async fn renew_tokens(&self) -> Result<(), Problem> {
         if self.store.is_shared() {
             let failed = |error: anyhow::Error| Problem::internal(&error);
+            let begun = Instant::now();
             let tokens = tokens::load(&self.store).await.map_err(failed)?;
+            let secret = known(&self.store, OPERATOR).await.map_err(failed)?;
+            // A slow read must not bring back a token that a later read has found revoked.
+            let mut newest = self.tokens_read.lock().unwrap_or_else(PoisonError::into_inner);
+            if begun < *newest {
+                return Ok(());
+            }
+            *newest = begun;
             *self.tokens.write().unwrap_or_else(PoisonError::into_inner) = tokens;
-            if let Some(secret) = known(&self.store, OPERATOR).await.map_err(failed)? {
+            if let Some(secret) = secret {
                 self.take_operator(Token::new(*secret)).map_err(failed)?;
             }
         }

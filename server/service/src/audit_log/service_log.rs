@@ -11,7 +11,7 @@ use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::tlog::cosigner::{AddCheckpoint, MAX_KNOWN_LOGS};
-use quorate_protocols::tlog::entry::{EntryBody, LogEntry, LogStart, hash_origin};
+use quorate_protocols::tlog::entry::{EntryBody, LogEntry, LogStart};
 use quorate_protocols::tlog::exchange::{AGGREGATOR_LOG, LogUpdate, ProvedCosignature};
 use quorate_protocols::tlog::note::{
     CheckpointNote, GAP_SUFFIX, LogCheckpoint, has_gap, origin_prefix,
@@ -72,8 +72,6 @@ struct CachedTree {
     tiles: BTreeMap<u64, LogTree>,
     /// The index of the entry that started the current log.
     start: u64,
-    /// The hashes of the origins of the current log and of the logs that it continues.
-    origins: Vec<Hash>,
     /// The size of the checkpoint that parties receive.
     shown: u64,
     /// The newest checkpoint, and the value of `start` when it was signed.
@@ -93,9 +91,8 @@ impl TreeNodes for CachedTree {
 impl CachedTree {
     fn push(&mut self, entry: &[u8]) {
         match LogEntry::parse(entry).map(|own| own.body) {
-            Some(EntryBody::Begun(start)) => {
+            Some(EntryBody::Begun(_)) => {
                 (self.start, self.shown) = (self.size, self.size + 1);
-                self.origins.push(start.origin);
             }
             Some(EntryBody::Step(_)) => self.shown = self.size + 1,
             _ => {}
@@ -400,8 +397,7 @@ impl ServiceLog {
             } else if note.find_signer(&keys).is_some() {
                 // An aggregator with a new origin has already handled its restore. An authority must be recovered even then,
                 // and the recovery gives it new keys.
-                let is_continued = tree.origins.contains(&hash_origin(&seen.origin));
-                if seen.origin == origin || (is_continued && !self.is_aggregator()) {
+                if seen.origin == origin || !self.is_aggregator() {
                     self.lost.send_replace(Some(seen.clone()));
                     return Err(reject_rolled_back());
                 }

@@ -116,12 +116,15 @@ async fn a_copy_of_the_database_needs_a_folder_that_knows_it_or_a_recovery() {
     let first = place.open("first").await.unwrap();
     crate::internal::note_first_location(&first).await.unwrap();
     first.close().await;
-    place.open("standby").await.unwrap().close().await;
+    let active = place.open("active").await.unwrap();
+    let standby = place.connect("standby", false).await.unwrap();
+    assert!(matches!(standby.take_stopped().await, Err(StoreError::Active)));
+    active.close().await;
     place.run_sql("UPDATE records SET value = 'table 1' WHERE kind = 'store-location'").await;
-    for folder in ["new", "new", "first"] {
+    for folder in ["new", "new", "first", "standby"] {
         assert!(matches!(place.open(folder).await, Err(StoreError::RolledBack(..))));
     }
-    place.open("standby").await.unwrap().close().await;
+    place.open("active").await.unwrap().close().await;
     // An interrupted recovery must not make the folder a witness of the copy.
     place.connect("new", true).await.unwrap().take_over().await.unwrap().close().await;
     assert!(matches!(place.open("new").await, Err(StoreError::RolledBack(..))));

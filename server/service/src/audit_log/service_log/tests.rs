@@ -175,3 +175,18 @@ async fn a_party_cannot_watch_events_arrive() {
     append(&log, "party.submitted", 1).await;
     assert_eq!(log.update((&[], &[]), 0, None).await.unwrap().0, before);
 }
+
+#[tokio::test]
+async fn the_second_move_of_one_copy_stops_an_authority() {
+    let dir = tempfile::tempdir().unwrap();
+    let [first, second] = ["first", "second"].map(|name| dir.path().join(name));
+    let log = try_open(&first, "auth", (1, &[])).await.unwrap();
+    append(&log, RESTORED, 1).await;
+    quorate_runtime::store::folder::copy(&first, &second).await.unwrap();
+    close(log).await;
+    let mut known = BTreeMap::new();
+    follow(&try_open(&first, "auth", (1, &[])).await.unwrap(), &mut known).await;
+    let (log, notes) =
+        (try_open(&second, "auth", (1, &[])).await.unwrap(), Vec::from_iter(known.into_values()));
+    assert_eq!(log.update((&notes, &[]), 0, None).await.unwrap_err().code(), "STORE_ROLLED_BACK");
+}
