@@ -374,7 +374,7 @@ impl Party {
             .telling(move |error| throttle.say(&PartyEvent::Waiting { why: error.to_string() }));
         keys::pin_party(&store, &config.name).await?;
         if store.was_rolled_back().await? {
-            close_limits(&store, config.max_epsilon.map(|_| &data_set)).await?;
+            close_limits(&store).await?;
         }
         store.seal_inputs().await?;
         joining::trust(&store, &http).await?;

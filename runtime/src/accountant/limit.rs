@@ -1,6 +1,6 @@
 //! Implements the limit that an owner sets once for a privacy budget, and that the store remembers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::{Deserialize, Serialize};
@@ -10,6 +10,9 @@ use crate::store::{Batch, Store, StoreError};
 
 /// Kind of the records of limits, by data set.
 pub const BUDGET_LIMIT: &str = "budget-limit";
+/// Kind of the empty record of a party that was rolled back. A data set without a limit then has [`CLOSED`].
+const LOST_CHARGES: &str = "lost-charges";
+const CLOSED: BudgetLimit = BudgetLimit { epsilon: 0.0, is_fixed: true };
 /// Key of an authority's limit, which binds each data set.
 const EACH_DATA_SET: &str = "each";
 
@@ -45,6 +48,9 @@ pub async fn open_accountant(
     let key = data_set.as_ref().map_or(EACH_DATA_SET, Name::as_str);
     let record = store.get_record(BUDGET_LIMIT, key).await?;
     let mut limit = record.as_deref().map(BudgetLimit::parse).transpose()?;
+    if limit.is_none() && store.get_record(LOST_CHARGES, "").await?.is_some() {
+        limit.insert(CLOSED).write(store, key).await?;
+    }
     match (max_epsilon, limit) {
         (Some(flag), Some(BudgetLimit { epsilon, is_fixed: true })) if flag > epsilon => {
             tracing::warn!(
@@ -68,20 +74,18 @@ pub async fn fix_limit(store: &Store, data_set: &Name, epsilon: f64) -> Result<(
     BudgetLimit { epsilon, is_fixed: true }.write(store, data_set.as_str()).await
 }
 
-/// Sets a party's limits to 0 after a rollback, which may have lost charges. `flagged` is a data set that has a limit in this run.
+/// Sets a party's limits to 0 after a rollback, which may have lost charges.
 ///
 /// # Errors
 /// Failures of the store.
-pub async fn close_limits(store: &Store, flagged: Option<&Name>) -> Result<(), StoreError> {
-    let mut data_sets = BTreeSet::from_iter(store.list_keys(BUDGET_LIMIT, "").await?);
-    data_sets.extend(flagged.map(Name::to_string));
-    for data_set in data_sets {
-        BudgetLimit { epsilon: 0.0, is_fixed: true }.write(store, &data_set).await?;
-        tracing::warn!(
-            "this older store may lack charges, so the limit of data set {data_set} is now 0; set a limit that allows for \
-             the later jobs with `quorate party budget --limit`"
-        );
-    }
+pub async fn close_limits(store: &Store) -> Result<(), StoreError> {
+    store
+        .commit(Batch::new().del_records(BUDGET_LIMIT, "").put_record(LOST_CHARGES, "", Vec::new()))
+        .await?;
+    tracing::warn!(
+        "this older store may lack charges, so it rejects jobs with noise; set a limit that allows for the later jobs with \
+         `quorate party budget --limit`"
+    );
     Ok(())
 }
 

@@ -12,8 +12,8 @@ pub use crate::accountant::limit::{
 };
 pub use crate::services::proxy::FORWARD_PROXY;
 pub use crate::store::internal::{
-    claim_folder, find_orphaned_token, has_terms, inspect_store, is_unclaimed_copy, may_hold_guard,
-    note_first_location, read_page,
+    claim_folder, find_orphaned_token, has_terms, inspect_store, is_claimed, is_unclaimed_copy,
+    lacks_guard, note_first_location, read_page,
 };
 pub use crate::store::owner::StoreOwner;
 pub use crate::store::seal::FirstSealing;

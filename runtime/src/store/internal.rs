@@ -1,7 +1,6 @@
 //! What our own commands need of a store and its folder.
 
 use std::fs;
-use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -51,15 +50,11 @@ pub async fn note_first_location(store: &Store) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Returns whether `dir` has the file of a rollback guard, or cannot be listed.
-#[must_use]
-pub fn may_hold_guard(dir: &Path) -> bool {
-    match fs::read_dir(dir) {
-        Ok(files) => {
-            files.flatten().any(|file| file.path().extension().is_some_and(|own| own == "witness"))
-        }
-        Err(error) => error.kind() != ErrorKind::NotFound,
-    }
+/// Returns whether `dir` has an embedded store that has no rollback guard.
+pub async fn lacks_guard(dir: &Path) -> bool {
+    super::folder::records(dir, super::rollback_guard::KIND)
+        .await
+        .is_ok_and(|records| records.is_empty())
 }
 
 /// Notes that a process has started in `dir`, which is therefore no mere copy. The lock file then holds its own inode, which a
@@ -72,9 +67,15 @@ pub fn claim_folder(dir: &Path) -> std::io::Result<()> {
 /// Returns whether `dir` is a copy that no process has [claimed](claim_folder) yet.
 #[must_use]
 pub fn is_unclaimed_copy(dir: &Path) -> bool {
+    is_claimed(dir) == Some(false)
+}
+
+/// Returns whether the claim in `dir` is its own. Earlier versions left none.
+#[must_use]
+pub fn is_claimed(dir: &Path) -> Option<bool> {
     let lock = dir.join(LOCK);
     let claimed = fs::read_to_string(&lock).ok().and_then(|text| text.parse::<u64>().ok());
-    claimed.zip(fs::metadata(&lock).ok()).is_some_and(|(inode, file)| inode != file.ino())
+    claimed.zip(fs::metadata(&lock).ok()).map(|(inode, file)| inode == file.ino())
 }
 
 /// Opens a store for reading, and leaves its rollback guard as it is. Opening a copy in any other way locks the original out.

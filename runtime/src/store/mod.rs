@@ -190,7 +190,7 @@ pub enum StoreError {
     /// The store is older than its witness knows it.
     #[error(
         "STORE_ROLLED_BACK: {}: {}; put the latest store back, or see `quorate authority recover --help` for an authority \
-         and `quorate store restored --help` for an aggregator",
+         and `quorate store restored --help` for an aggregator. A party takes new keys when it starts",
         .0.display(),
         .1
     )]

@@ -51,17 +51,33 @@ pub(super) fn slot(identity: &str, since_s: u64) -> String {
     format!("{identity}/{since_s}")
 }
 
-/// Erases earlier keys when their time has come; never ends.
+/// Erases earlier keys when their time has come; never ends. It waits first, so that a start with a wrong clock loses nothing.
 pub(super) async fn erase_old(store: &Store, identity: &str) {
     loop {
-        tokio::time::sleep(DAY).await;
-        if let Err(error) = earlier(store, identity).await {
+        tokio::time::sleep(DAY / 24).await;
+        if let Err(error) = erase_expired(store, identity).await {
             tracing::warn!(%error, "earlier keys cannot be erased yet");
         }
     }
 }
 
-/// Earlier keys under which jobs may still run; those that others have followed for long are erased.
+fn is_expired(slot: &str) -> bool {
+    let since = slot.split_once('/').and_then(|(_, since)| since.parse::<u64>().ok());
+    since.is_none_or(|since| now_ms() / 1000 > since.saturating_add(KEPT_S))
+}
+
+async fn erase_expired(store: &Store, identity: &str) -> Result<(), StoreError> {
+    for name in store.list_keys("identity", &format!("{identity}/")).await? {
+        if is_expired(&name) {
+            store.commit(StoredIdentity::erase(Batch::new(), &name)).await?;
+            store.scrub().await?;
+            tracing::info!("erased keys that were replaced over 90 days ago");
+        }
+    }
+    Ok(())
+}
+
+/// Earlier keys under which jobs may still run.
 pub(super) async fn earlier(
     store: &Store,
     identity: &str,
@@ -69,14 +85,28 @@ pub(super) async fn earlier(
     let prefix = format!("{identity}/");
     let mut all = Vec::new();
     for name in store.list_keys("identity", &prefix).await? {
-        let since = name.strip_prefix(&prefix).and_then(|since| since.parse::<u64>().ok());
-        let over = since.is_none_or(|since| now_ms() / 1000 > since.saturating_add(KEPT_S));
-        if over {
-            store.commit(StoredIdentity::erase(Batch::new(), &name)).await?;
-            store.scrub().await?;
-        } else {
+        if !is_expired(&name) {
             all.extend(StoredIdentity::load(store, &name).await?);
         }
     }
     Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_start_neither_uses_nor_erases_expired_keys() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        let slots = [1, now_ms() / 1000].map(|since| slot("a", since));
+        for name in &slots {
+            store.commit(StoredIdentity::generate(0).put(Batch::new(), name)).await.unwrap();
+        }
+        assert_eq!(earlier(&store, "a").await.unwrap().len(), 1);
+        assert_eq!(store.list_keys("identity", "").await.unwrap(), slots);
+        erase_expired(&store, "a").await.unwrap();
+        assert_eq!(store.list_keys("identity", "").await.unwrap(), slots[1..]);
+    }
 }

@@ -48,7 +48,7 @@ pub(super) async fn invite(
         let known = members.keys_of(&name).filter(|_| asked.role == Invited::Party);
         let before = known.map(|_| members.organisation(&name));
         let organisation = asked.organisation.clone().or_else(|| before.clone());
-        let organisation = organisation.unwrap_or_else(|| name.clone());
+        let organisation = organisation.unwrap_or_else(|| members.organisation(&name));
         // A party that changes sides would count for both in a running job.
         if before.is_some_and(|before| before != organisation) {
             let why = format!(

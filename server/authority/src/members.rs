@@ -131,6 +131,16 @@ impl Members {
         MemberDetails { removed: !is_kept, is_unconfirmed: !is_kept, ..known }.put(batch, party)
     }
 
+    /// Adds the write that makes another authority's organisation of a party the default of its first invitation here.
+    pub(super) fn put_expected(&self, batch: Batch, listed: &ListedParty) -> Batch {
+        let ListedParty { party, organisation, .. } = listed;
+        if self.keys.contains_key(party) || party == organisation {
+            return batch;
+        }
+        MemberDetails { organisation: organisation.clone(), ..self.details(party) }
+            .put(batch, party)
+    }
+
     fn details(&self, party: &Name) -> MemberDetails {
         self.about.get(party).cloned().unwrap_or_else(|| MemberDetails {
             organisation: party.clone(),

@@ -11,7 +11,7 @@ use quorate_protocols::policy::companions::CompanionHistory;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::Directory as _;
 use quorate_protocols::wire::Name;
-use quorate_runtime::api::Finding;
+use quorate_runtime::api::{Finding, ListedParty};
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_service::http::problem::Answer;
@@ -41,6 +41,8 @@ pub(crate) struct AuthorityHistory {
 pub(crate) struct ReviewDecisions {
     /// Other authorities to compare with.
     pub others: Vec<AuthorityHistory>,
+    /// The parties of those authorities, with their organisations.
+    pub(crate) listed: Vec<ListedParty>,
     /// Parties that were removed, or whose keys have changed.
     pub remove: Vec<Name>,
     /// Whether the keys of all other parties are still valid.
@@ -85,8 +87,14 @@ pub(crate) async fn review(
     store: &Store,
     decisions: &ReviewDecisions,
 ) -> anyhow::Result<ReviewOutcome> {
-    let ReviewDecisions { others, remove, keeps_parties, accepts_forgotten_sums, accept_exposed } =
-        decisions;
+    let ReviewDecisions {
+        others,
+        listed,
+        remove,
+        keeps_parties,
+        accepts_forgotten_sums,
+        accept_exposed,
+    } = decisions;
     let name = recovery::name_of(store).await?.context("this is not an authority's store")?;
     for other in others {
         check_source(store, &other.name, &other.tenant).await?;
@@ -120,6 +128,7 @@ pub(crate) async fn review(
             );
         }
     }
+    batch = listed.iter().fold(batch, |batch, party| members.put_expected(batch, party));
     let mut aggregators = others.iter().filter_map(|other| other.aggregator);
     let is_aggregator_removed =
         members.aggregator.is_some_and(|own| aggregators.any(|theirs| theirs != own));
@@ -283,6 +292,7 @@ mod tests {
             AuthorityHistory { name: name("auth-2"), tenant, parties, aggregator: None, sums };
         ReviewDecisions {
             others: vec![other],
+            listed: Vec::new(),
             remove: Vec::new(),
             keeps_parties: false,
             accepts_forgotten_sums: false,
@@ -323,6 +333,27 @@ mod tests {
         assert!(error.ends_with("--remove bank-1"), "{error}");
         decisions.remove.push(name("bank-1"));
         assert_eq!(review(&store, &decisions).await.unwrap().removed, decisions.remove);
+    }
+
+    #[tokio::test]
+    async fn a_review_learns_the_organisation_of_a_later_party_without_admitting_it() {
+        let ((_dir, store), mut decisions) = (open_recovered().await, compare_with(sum_of(5)));
+        let (party, organisation, verify) =
+            (name("branch"), name("bank-1"), VerifyKey([0; 32]).into());
+        decisions.listed.push(ListedParty {
+            party,
+            organisation,
+            epoch: 0,
+            verify,
+            enrolled_ms: None,
+            removed: false,
+        });
+        review(&store, &decisions).await.unwrap();
+        let members = Members::load(&store, 0).await.unwrap();
+        assert_eq!(
+            (members.organisation(&name("branch")), members.names().count()),
+            (name("bank-1"), 0)
+        );
     }
 
     #[tokio::test]

@@ -29,7 +29,9 @@ pub(super) struct ConfirmClockArgs {
 }
 
 pub(super) async fn run(args: &ConfirmClockArgs) -> anyhow::Result<()> {
-    let (store, at_ms) = (args.store.open(false).await?, now_ms());
+    let store =
+        if args.dry_run { args.store.inspect().await? } else { args.store.open(false).await? };
+    let at_ms = now_ms();
     let ErasurePreview { retain, jobs } =
         retention::preview_erasure(&store, at_ms, args.keep_jobs).await?;
     if !args.dry_run {

@@ -12,7 +12,7 @@ use quorate_client::table_memory::list_copies;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::{has_terms, inspect_store, is_unclaimed_copy};
+use quorate_runtime::internal::{has_terms, inspect_store, is_claimed, is_unclaimed_copy};
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError};
@@ -127,13 +127,13 @@ fn not_started(dir: &Path) -> Finding {
 
 /// The store, opened, or why it does not open.
 async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<Store, Finding>> {
-    Ok(match inspect_store(dir, &store_args.options_as_stored()?).await {
+    Ok(match inspect_store(dir, &store_args.options_to_read()?).await {
         Ok(store) => Ok(store),
         Err(error @ (StoreError::RolledBack(..) | StoreError::TwoCopies(_))) => {
             Err(Finding::problem(
                 "STORE_ROLLED_BACK",
                 &error.to_string(),
-                "start the newest copy, or give this copy new keys with `quorate authority recover`",
+                "start the newest copy, or give this copy new keys: start a party on it, or run `quorate authority recover`",
             ))
         }
         Err(StoreError::Locked(_)) => Err(Finding::problem(
@@ -230,7 +230,15 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
 
 /// Connects as the party does: only that shows whether its services take it, and whether it takes their keys.
 async fn admitted(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Option<Finding>> {
-    let how = store_args.options_as_stored()?;
+    let how = store_args.options_as_stored(dir).await?;
+    if how.witness.is_some() && is_claimed(dir).is_none() {
+        let what = "this store may be a copy, so the check did not connect as the party";
+        return Ok(Some(Finding::advice(
+            "NOT_CONNECTED",
+            what,
+            "start the party once with this version",
+        )));
+    }
     let connected = async {
         let config = PartyConfig::joined(dir, &how).await?;
         let config = PartyConfig { patience: Duration::from_secs(5), ..config };

@@ -81,9 +81,7 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
             rotate(&store, &name, authorities, Duration::from_secs(patience)).await
         }
         KeyAction::Show { store, json, store_args } => {
-            let how = store_args.options_as_stored()?;
-            let opened = inspect_store(&store, &how);
-            let (store, name) = named(&store, stopped(&store, opened).await?)?;
+            let (store, name) = inspect(store, &store_args).await?;
             show(&store, &name, json).await
         }
     }
@@ -93,8 +91,14 @@ pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
 pub(super) async fn open(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result<(Store, Name)> {
     named(
         &dir,
-        stopped(&dir, StoreOwner::Party.open(&dir, &store_args.options_as_stored()?)).await?,
+        stopped(&dir, StoreOwner::Party.open(&dir, &store_args.options_as_stored(&dir).await?))
+            .await?,
     )
+}
+
+/// As [`open`], for reading.
+pub(super) async fn inspect(dir: PathBuf, store_args: &StoreArgs) -> anyhow::Result<(Store, Name)> {
+    named(&dir, stopped(&dir, inspect_store(&dir, &store_args.options_to_read()?)).await?)
 }
 
 fn named(dir: &Path, (store, name): (Store, Option<Name>)) -> anyhow::Result<(Store, Name)> {

@@ -32,7 +32,7 @@ fn recognise(head: &[u8]) -> Option<&'static str> {
             || line.starts_with("-----BEGIN ") && line.contains("PRIVATE KEY")
     };
     let is_one_word = head.len() >= 16
-        && head.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte));
+        && head.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=-_".contains(byte));
     // Of our binary outputs, only a receipt and a NumPy array can be this short.
     let is_raw_key = text.is_empty()
         && (16..=128).contains(&head.len())

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate_client::api::JobStatus;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::Standby;
+use quorate_runtime::internal::{Standby, inspect_store};
 use quorate_runtime::store::{Batch, DATABASE, Store, StoreError, StoreOptions, folder};
 use quorate_service::commands::operator_args::Operator;
 use quorate_service::commands::store_args::{NewKeyArgs, StoreArgs};
@@ -69,9 +69,20 @@ impl StoppedStoreArgs {
     /// Opens an existing store, which may be `older` than its rollback guard.
     pub(super) async fn open(&self, older: bool) -> anyhow::Result<Store> {
         // A restore may have to replace a lost guard.
-        let options =
-            if older { self.current.options()? } else { self.current.options_as_stored()? };
+        let options = if older {
+            self.current.options()?
+        } else {
+            self.current.options_as_stored(&self.store).await?
+        };
         self.open_with(StoreOptions { older, ..options }).await
+    }
+
+    /// Opens the store for reading. A copy then does not take the rollback guard from the original.
+    pub(super) async fn inspect(&self) -> anyhow::Result<Store> {
+        if self.shared.is_given() || !folder::is_embedded(&self.store) {
+            return self.open(false).await;
+        }
+        Ok(inspect_store(&self.store, &self.current.options_to_read()?).await?)
     }
 
     /// Opens an aggregator's store for new keys, which the given store key seals.

@@ -332,7 +332,7 @@ fn a_mistyped_path_damages_no_store_and_no_key() {
     let (job, data) = (world.create("kept", 2, 1), world.write("d.csv", "1,2,3\n"));
     let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
     assert!(parties.iter_mut().all(ChildProcess::ends));
-    world.write("key", &("ab".repeat(32) + "\n"));
+    world.write("key", &("a-b_".repeat(16) + "\n"));
     world.run("backup --make-key reader");
     std::fs::write(world.path("raw"), [0xf0; 32]).unwrap();
     for file in ["key", "raw", "reader", "a/store.sqlite", "agg/operator.token"] {
@@ -393,8 +393,9 @@ fn a_restore_refunds_no_budget_of_a_party() {
     };
     let budget = "party budget --store a --rollback-guard guard";
     sum("1,2,3\n");
-    world.run(&format!("{budget} --limit 2"));
     run_shell(&world, "cp -a a copy");
+    world.run("party budget --store copy --rollback-guard guard");
+    world.run(&format!("{budget} --limit 2"));
     sum("4,5,6\n");
     assert!(world.run(budget).contains("the limit is epsilon 2"));
     run_shell(&world, "rm -r a; mv copy a");

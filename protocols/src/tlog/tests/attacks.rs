@@ -340,13 +340,17 @@ fn a_bank_finds_a_broken_receipt_and_another_result() {
         let job = world.run(1, &ALL[1..]).manifest;
         world.records.receipts.insert(job, BTreeSet::from([(1, 0)]));
     });
-    let mut restored = honest();
-    let kept = restored.logs[AGGREGATOR].entries.len();
-    restored.logs[AGGREGATOR].restore(kept);
-    let job = restored.run(1, &ALL[1..]).manifest;
-    restored.records.receipts.insert(job, BTreeSet::from([(1, 0)]));
-    restored.cosign(3);
-    assert_eq!(restored.verify().verdict, Incomplete);
+    // Only a restore before the freeze excuses the omission.
+    for (round, verdict) in [(1, Contradiction), (2, Incomplete)] {
+        let mut world = honest();
+        world.run(1, &ALL[1..]);
+        let kept = world.logs[AGGREGATOR].entries.len();
+        world.logs[AGGREGATOR].restore(kept);
+        let job = world.run(2, &ALL[1..]).manifest;
+        world.records.receipts.insert(job, BTreeSet::from([(round, 0)]));
+        world.cosign(3);
+        assert_eq!(world.verify().verdict, verdict);
+    }
     assert_lie(E9, Contradiction, |world| world.results[0].previous = Hash([1; 32]));
     // The record that the bank accepted is logged, but it omits a member of its set.
     assert_lie(E9, Contradiction, |world| {

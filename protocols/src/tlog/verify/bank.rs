@@ -27,17 +27,17 @@ impl BankRecords {
         let (name, party) = (&audit.name, &self.party);
         let receipts = self.receipts.get(&audit.job).cloned().unwrap_or_default();
         let (mut unused, mut rounds) = (receipts.clone(), BTreeSet::new());
-        // A restored aggregator has forgotten the uploads for which it gave receipts.
-        let omission = if audit.has_whole_aggregator() {
-            LogVerdict::Contradiction
-        } else {
-            LogVerdict::Incomplete
-        };
+        let informed = audit.list_informed_freezes();
         for set in &job.sets {
             let (round, has_receipt) = (set.round, receipts.contains(&(set.round, set.attempt)));
             unused.remove(&(round, set.attempt));
             let Some(members) = &set.members else { continue };
             let is_member = members.contains(party);
+            // A restored aggregator has forgotten the uploads for which it gave receipts.
+            let omission = match informed.contains(&(round, set.attempt)) {
+                true => LogVerdict::Contradiction,
+                false => LogVerdict::Incomplete,
+            };
             report.expect((E9, omission), is_member || !has_receipt, || {
                 format!(
                     "{name}, round {round}: {party} holds a receipt, but the released set omits it"

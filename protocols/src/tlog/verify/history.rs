@@ -197,9 +197,9 @@ impl<'a> CheckedLog<'a> {
         self.service.as_str() == AGGREGATOR_LOG
     }
 
-    /// Returns whether the service started its log again after this event, so that later entries may be lost.
-    pub(super) fn was_restarted(&self, event: u64) -> bool {
-        self.starts.iter().skip(1).any(|(kept, _)| *kept >= event)
+    /// Returns whether the service started its log again between these two events, so that entries may be lost.
+    pub(super) fn was_restarted_in(&self, events: core::ops::Range<u64>) -> bool {
+        self.starts.iter().skip(1).any(|(kept, _)| events.contains(kept))
     }
 
     /// Returns the jobs that this service approved or worked on.

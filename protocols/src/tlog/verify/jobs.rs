@@ -169,14 +169,17 @@ impl<'a> JobAudit<'a> {
         audit
     }
 
-    fn was_restarted(&self, log: &CheckedLog<'_>) -> bool {
-        log.jobs.get(&self.job).is_some_and(|own| log.was_restarted(own.first))
+    /// Returns whether a service may have forgotten a part of this job before `event`.
+    fn was_restarted(&self, log: &CheckedLog<'_>, event: u64) -> bool {
+        log.jobs.get(&self.job).is_some_and(|own| log.was_restarted_in(own.first..event))
     }
 
-    /// Returns whether the aggregator's log shows that it has forgotten nothing of this job.
-    pub(super) fn has_whole_aggregator(&self) -> bool {
-        !self.is_unlogged
-            && self.list_logs().any(|(log, _)| log.is_aggregator() && !self.was_restarted(log))
+    /// Returns the rounds and attempts whose sets the aggregator froze before it had forgotten anything of this job.
+    pub(super) fn list_informed_freezes(&self) -> BTreeSet<(u32, u16)> {
+        let informed = self
+            .list_steps(StepKind::Frozen)
+            .filter(|(log, seq, _)| !self.was_restarted(log, *seq));
+        informed.map(|(.., step)| (step.round, step.attempt)).collect()
     }
 
     fn find_entries(&self, service: &Name) -> Option<&'a JobEntries> {
@@ -454,7 +457,7 @@ impl<'a> JobAudit<'a> {
         let frozen: BTreeMap<(u32, u16), (bool, Hash)> = self
             .list_steps(StepKind::Frozen)
             .map(|(log, _, step)| {
-                ((step.round, step.attempt), (self.was_restarted(log), step.freeze))
+                ((step.round, step.attempt), (self.was_restarted(log, u64::MAX), step.freeze))
             })
             .collect();
         let (mut sets, mut first, mut unknown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());

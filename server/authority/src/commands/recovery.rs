@@ -203,18 +203,21 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             accept_forgotten_sums,
             accept_exposed,
         } => {
-            let mut others = Vec::new();
+            let (mut others, mut listed) = (Vec::new(), Vec::new());
             for place in &as_at {
-                others.push(at(place)?.packed("/v1/history").await?);
+                let other = at(place)?;
+                others.push(other.packed("/v1/history").await?);
+                listed.append(&mut other.json("/v1/parties").await?);
             }
             let decisions = ReviewDecisions {
                 others,
+                listed,
                 remove,
                 keeps_parties: keep_parties,
                 accepts_forgotten_sums: accept_forgotten_sums,
                 accept_exposed,
             };
-            let store = of.known(of.store_args.options_as_stored()?, false).await?;
+            let store = of.known(of.store_args.options_as_stored(&of.store).await?, false).await?;
             let outcome = review(&store, &decisions).await?;
             store.close().await;
             print_review(&outcome);
@@ -243,7 +246,7 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             );
         }
         Recovery::Accounts { of, as_at, in_full, accept_missing_jobs } => {
-            let store = of.known(of.store_args.options_as_stored()?, false).await?;
+            let store = of.known(of.store_args.options_as_stored(&of.store).await?, false).await?;
             let mut others: Vec<Books> = Vec::new();
             for place in &as_at {
                 let other = at(place)?;

@@ -2,13 +2,13 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Read as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use quorate_runtime::internal::{FirstSealing, may_hold_guard};
+use quorate_runtime::internal::{FirstSealing, lacks_guard};
 use quorate_runtime::store::{StoreKey, StoreOptions};
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
@@ -44,12 +44,21 @@ impl StoreArgs {
         })
     }
 
-    /// As [`Self::options`], for a command that creates no secret. It must not bind the store to a mistyped key or folder,
-    /// without which the store would no longer open.
-    pub fn options_as_stored(&self) -> anyhow::Result<StoreOptions> {
-        let mut options = self.options()?;
-        options.key = options.key.map(|key| FirstSealing::Never.apply(key));
-        options.witness = options.witness.filter(|dir| may_hold_guard(dir));
+    /// As [`Self::options`], with a key that does not seal the store. A mistyped key would lock its process out.
+    pub fn options_to_read(&self) -> anyhow::Result<StoreOptions> {
+        let options = self.options()?;
+        Ok(StoreOptions { key: options.key.map(|key| FirstSealing::Never.apply(key)), ..options })
+    }
+
+    /// As [`Self::options_to_read`], for a command that writes the store in `dir` but must not give it its first guard.
+    pub async fn options_as_stored(&self, dir: &Path) -> anyhow::Result<StoreOptions> {
+        let mut options = self.options_to_read()?;
+        if options.witness.is_some() && lacks_guard(dir).await {
+            eprintln!(
+                "warning: the store has no rollback guard yet; start its process with --rollback-guard"
+            );
+            options.witness = None;
+        }
         Ok(options)
     }
 

@@ -38,7 +38,7 @@ pub(super) struct AgreeArgs {
 
 /// Sends the decision to every authority.
 pub(super) async fn run(args: &AgreeArgs) -> anyhow::Result<()> {
-    let how = args.store_args.options_as_stored()?;
+    let how = args.store_args.options_as_stored(&args.store).await?;
     let place = ServiceFlags {
         name: args.name.as_deref(),
         aggregator: args.aggregator.clone(),

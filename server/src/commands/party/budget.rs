@@ -11,7 +11,7 @@ use quorate_runtime::accountant::Accountant;
 use quorate_runtime::internal::{fix_limit, list_limits};
 use quorate_service::say;
 
-use super::super::key::open;
+use super::super::key::{inspect, open};
 use super::StoreArgs;
 
 #[derive(Debug, Args)]
@@ -38,7 +38,10 @@ pub(super) struct BudgetArgs {
 pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     let BudgetArgs { store, limit, data_set, delta, json, store_args } = args;
     ensure!(delta > 0.0 && delta <= 0.5, "delta is {delta}; it must be positive and at most 0.5");
-    let (store, name) = open(store, &store_args).await?;
+    let (store, name) = match limit {
+        Some(_) => open(store, &store_args).await?,
+        None => inspect(store, &store_args).await?,
+    };
     if let Some(limit) = limit {
         ensure!(limit.is_finite() && limit >= 0.0, "--limit is {limit}; it must be at least 0");
         let data_set = Name::new(data_set.as_deref().unwrap_or(DEFAULT_DATA_SET))?;

@@ -14,7 +14,7 @@ use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
 use serde_json::json;
 
-use crate::commands::key::open;
+use crate::commands::key::{inspect, open};
 
 /// Arguments of `quorate party list-copies`.
 #[derive(Debug, Args)]
@@ -64,7 +64,7 @@ pub(super) struct EraseCopiesArgs {
 
 /// Prints the copies in the store.
 pub(super) async fn list(args: ListCopiesArgs) -> anyhow::Result<()> {
-    let (store, party) = open(args.store, &args.store_args).await?;
+    let (store, party) = inspect(args.store, &args.store_args).await?;
     if let Some(customer) = &args.containing {
         let copies = search_copies(&store, &party, customer).await?;
         if args.json {
