@@ -14,6 +14,7 @@ pub mod ids;
 pub mod internal;
 pub mod job;
 pub mod json;
+mod legacy;
 pub mod machine;
 pub mod masking;
 pub mod model;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::TreeRules;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::model::ModelState;
@@ -96,7 +97,7 @@ impl ModelFile {
     #[must_use]
     pub fn is_state_plain(&self) -> bool {
         match (&self.workload, self.state.boost()) {
-            (Workload::Boost(spec), Some(boost)) if spec.edition > 1 => {
+            (Workload::Boost(spec), Some(boost)) if TreeRules::of(spec).names_trees => {
                 ModelState::of_trees(spec, boost.clone()).unnamed() == self.state
             }
             _ => true,

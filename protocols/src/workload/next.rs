@@ -4,6 +4,7 @@ use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 
+use super::boost::rules::TreeRules;
 use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
     BayesSpec, BoostSpec, DEFAULT_CODE, EvaluatedSpec, MAX_ROUNDS, ModelError, ModelState,
@@ -116,7 +117,9 @@ impl NextSpec {
                         "the model to continue from violates the monotone constraints; train a new model",
                     ));
                 }
-                let fits = spec.edition > 1 && boost.round == self.first && boost.fits(spec);
+                let fits = TreeRules::of(spec).names_trees
+                    && boost.round == self.first
+                    && boost.fits(spec);
                 fits && *state == ModelState::of_trees(spec, boost.clone())
             }
             (workload, state @ ModelState { params, progress: Progress::None, .. }) => {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::boost::rules::{Splitting, TreeRules};
 use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
     BoostSpec, ModelSpec, Schema, TrainSpec, Workload, WorkloadDefinition, WorkloadError, real,
@@ -185,14 +186,16 @@ impl TuneSpec {
     pub fn own(&self) -> Option<BTreeMap<TuneKey, f64>> {
         let of = |key: &TuneKey| match (&self.train, &self.boost, key) {
             (Some(spec), _, TuneKey::L2) if spec.is_newton() => Some(spec.l2()),
-            (None, Some(spec), _) if spec.edition > 1 => Some(match key {
-                TuneKey::L2 => spec.l2,
-                TuneKey::LearningRate => spec.learning_rate,
-                TuneKey::Trees => spec.trees.into(),
-                TuneKey::Depth => spec.depth.into(),
-                TuneKey::MinRows => spec.min_rows.into(),
-                TuneKey::Rounds | TuneKey::Hidden => return None,
-            }),
+            (None, Some(spec), _) if TreeRules::of(spec).splitting == Splitting::Bounded => {
+                Some(match key {
+                    TuneKey::L2 => spec.l2,
+                    TuneKey::LearningRate => spec.learning_rate,
+                    TuneKey::Trees => spec.trees.into(),
+                    TuneKey::Depth => spec.depth.into(),
+                    TuneKey::MinRows => spec.min_rows.into(),
+                    TuneKey::Rounds | TuneKey::Hidden => return None,
+                })
+            }
             _ => None,
         };
         self.searched().keys().map(|key| Some((*key, of(key)?))).collect()

@@ -1,5 +1,6 @@
 //! Boosted trees at a party.
 
+use quorate_protocols::internal::TreeRules;
 use quorate_protocols::model::{Boost, ModelState};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{BoostSpec, ColumnPart, RealTarget, Schema, Splits, Workload};
@@ -223,7 +224,7 @@ impl Learner for BoostLearner {
 
     /// With a fifth of the trees that there are, if it is left open how many.
     fn continued(&self, state: &ModelState, more: Option<u32>) -> Result<Continued, LearnError> {
-        if self.spec.edition == 1 {
+        if !TreeRules::of(&self.spec).names_trees {
             return Err(nothing_to_go_on_from(
                 "cannot continue training trees that follow the rules of an earlier version",
             ));

@@ -19,6 +19,7 @@ mod xgboost;
 
 use core::hint::select_unpredictable;
 
+use quorate_protocols::internal::{Binning, TreeRules};
 use quorate_protocols::model::{Boost, BoostNode, BoostSplit, BoostTree, ModelState, SCORE_BITS};
 use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
 
@@ -53,15 +54,19 @@ pub fn trees(state: &ModelState) -> Result<&Boost, LearnError> {
 #[inline]
 fn missing_place(spec: &BoostSpec) -> u32 {
     let bucket = usize::try_from(Buckets::COUNT).unwrap_or(usize::MAX);
-    if spec.edition > 1 { Buckets::first_place(bucket) } else { u32::try_from(bucket).unwrap_or(0) }
+    match TreeRules::of(spec).binning {
+        Binning::Coarse => u32::try_from(bucket).unwrap_or(0),
+        _ => Buckets::first_place(bucket),
+    }
 }
 
-/// Returns where u lies: its [place](Buckets::place), in the first edition its bucket, and for NaN the [`missing_place`].
+/// Returns where u lies: its [place](Buckets::place), with coarse bins its bucket, and for NaN
+/// the [`missing_place`].
 #[inline(always)]
 fn place(spec: &BoostSpec, u: f64) -> u32 {
     // The maximum of NaN and -1 is -1.
-    let place = match spec.edition {
-        1 => u32::try_from(Buckets::of(u.max(-1.0))).unwrap_or(u32::MAX),
+    let place = match TreeRules::of(spec).binning {
+        Binning::Coarse => u32::try_from(Buckets::of(u.max(-1.0))).unwrap_or(u32::MAX),
         _ => Buckets::place(u.max(-1.0)),
     };
     select_unpredictable(u.is_nan(), missing_place(spec), place)

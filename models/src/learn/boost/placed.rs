@@ -3,6 +3,7 @@
 use core::hint::select_unpredictable;
 use std::collections::HashMap;
 
+use quorate_protocols::internal::{Binning, TreeRules};
 use quorate_protocols::model::Boost;
 use quorate_protocols::workload::{BoostSpec, Buckets, Schema};
 
@@ -51,7 +52,7 @@ impl<'a> PlacedBlock<'a> {
                 rows.map(|(u, mark)| select_unpredictable(mark == 0, f64::NAN, u)).collect()
             }
         };
-        if self.spec.edition == 1 {
+        if TreeRules::of(self.spec).binning == Binning::Coarse {
             return Ok(numbers.iter().map(|u| place(self.spec, *u)).collect());
         }
         let (mut places, missing) = (Buckets::place_all(&numbers), missing_place(self.spec));
@@ -128,10 +129,10 @@ impl<'a> PlacedBlock<'a> {
                 *cell += weight;
             }
         }
+        let is_coarse = TreeRules::of(spec).binning == Binning::Coarse;
         self.visit_numbers(held_out, |number, places, labels| {
             for (place, (label, weight)) in places.iter().zip(labels) {
-                let bucket =
-                    if spec.edition > 1 { Buckets::bucket_of(*place) } else { *place as usize };
+                let bucket = if is_coarse { *place as usize } else { Buckets::bucket_of(*place) };
                 let part = number * classes + find_class(*label, classes);
                 if let Some(cell) = cells.get_mut(part * width + bucket) {
                     *cell += weight;

@@ -13,8 +13,9 @@
 use rand_chacha::ChaCha20Rng;
 use rand_core::Rng as _;
 
+use super::BoostSpec;
+use super::rules::{BOOST_EDITION, Growth, STAGGERED_EDITION, TreeRules};
 use super::trees::seeded;
-use super::{BOOST_EDITION, BoostSpec, STAGGERED_EDITION};
 
 /// Number of trees of each output in a bundle.
 const BUNDLE_TREES: u32 = 4;
@@ -65,7 +66,7 @@ impl BoostSpec {
     /// Returns whether several trees of each output begin in the same round.
     #[must_use]
     pub const fn is_bundled(&self) -> bool {
-        self.edition > STAGGERED_EDITION
+        matches!(TreeRules::of(self).growth, Growth::Bundled)
             && self.is_staggered()
             && self.learning_rate <= MOST_LEARNING_RATE
     }

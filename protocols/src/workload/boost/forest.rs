@@ -3,6 +3,7 @@
 use quorate_crypto::merkle::{Hash, hash_parts};
 use serde::{Deserialize, Serialize};
 
+use super::rules::TreeRules;
 use super::{Boost, BoostSpec, BoostTree, ModelError, ModelState, Progress, Workload};
 use crate::payload::OpenedSum;
 use crate::wire::encode;
@@ -159,7 +160,7 @@ impl ModelState {
     #[must_use]
     pub fn hash_in(&self, workload: &Workload) -> Hash {
         match (workload, self.boost()) {
-            (Workload::Boost(spec), Some(boost)) if spec.edition > 1 => {
+            (Workload::Boost(spec), Some(boost)) if TreeRules::of(spec).names_trees => {
                 Self::of_trees(spec, boost.clone()).hash()
             }
             _ => self.hash(),

@@ -3,12 +3,12 @@
 mod bins;
 mod bundles;
 pub(crate) mod candidates;
-mod encoding;
 mod forest;
 mod layout;
 mod monotone;
 pub(crate) mod noisy_bins;
 pub(crate) mod precision;
+pub(crate) mod rules;
 mod schedule;
 pub(crate) mod sealed;
 mod splits;
@@ -21,9 +21,13 @@ use utoipa::ToSchema;
 
 pub use forest::Forest;
 pub use layout::{ColumnCells, HistogramLayout};
+pub use rules::BOOST_EDITION;
 pub use schedule::BoostStep;
 pub use trees::{BestTrees, Boost, BoostNode, BoostSplit, BoostTree, SCORE_BITS, tree_columns};
 
+use self::rules::{
+    Binning, FIRST_EDITION, LAST_EDITION, SEQUENTIAL_EDITION, STAGGERED_EDITION, TreeRules,
+};
 use super::summed::{Detail, Facts, JobTerms, Summed};
 use super::{
     Buckets, ColumnPart, MAX_DIM, MAX_ROUNDS, MAX_ROWS, ModelError, ModelState, Progress,
@@ -82,13 +86,6 @@ const MOST_PAIR_BITS: u8 = 14;
 /// Fewest of them that are worth it: the rounding of gradients is then a twentieth of what they differ by, where one row in
 /// a thousand is of the rare class.
 const LEAST_PAIR_BITS: u8 = 8;
-
-/// The latest rules of exact trees; see [`BoostSpec::edition`].
-pub const BOOST_EDITION: u8 = 4;
-/// The latest rules under which one tree of each output begins in every round.
-const STAGGERED_EDITION: u8 = 3;
-/// The latest rules under which trees grow one after another.
-const SEQUENTIAL_EDITION: u8 = 2;
 
 /// Gradient boosting as XGBoost's histograms do it.
 ///
@@ -221,7 +218,7 @@ mod defaults {
     }
 
     pub(super) const fn first_edition() -> u8 {
-        1
+        super::FIRST_EDITION
     }
 
     pub(super) const fn max_step() -> f64 {
@@ -331,8 +328,8 @@ impl BoostSpec {
     /// Classes that the sketches tell apart, so that bins are narrow where a rare class lies; 1 if they do not.
     #[must_use]
     pub const fn sketched_classes(&self) -> usize {
-        match self.schema.classes.len() {
-            classes @ 2..=SKETCHED_CLASSES if self.edition > 1 => classes,
+        match (TreeRules::of(self).binning, self.schema.classes.len()) {
+            (Binning::Fine | Binning::Noisy, classes @ 2..=SKETCHED_CLASSES) => classes,
             _ => 1,
         }
     }
@@ -496,7 +493,7 @@ impl BoostSpec {
             ));
         }
         within("max_rows", self.max_rows, 1, MAX_ROWS)?;
-        within("edition", u64::from(self.edition), 1, u64::from(sealed::SEALED_EDITION))?;
+        within("edition", u64::from(self.edition), FIRST_EDITION.into(), LAST_EDITION.into())?;
         real("max_step", self.max_step, 0.0, 1e6)?;
         if !self.class_weights.is_empty() {
             let classes = self.schema.classes.len() as u64;
@@ -518,7 +515,8 @@ impl BoostSpec {
     /// Trees grow one after another if the job asks for it, if a round would otherwise be too long, or with noise. A round
     /// with several levels needs more noise than the same levels in rounds of their own.
     pub(super) fn with_current_edition(self, has_noise: bool) -> Self {
-        if self.is_sealed() {
+        // A later edition may promise more than exact trees, so it stays, and the check rejects it.
+        if self.is_sealed() || self.edition > LAST_EDITION {
             return self;
         }
         let staggered = Self { edition: STAGGERED_EDITION, ..self.clone() };
@@ -582,9 +580,9 @@ impl Summed for BoostSpec {
     }
 
     fn initial(&self, _: &FixedPoint, _: &Hash) -> ModelState {
-        match self.edition {
-            1 => ModelState::of(Progress::Boost(Boost::new(self))),
-            _ => ModelState::of_trees(self, Boost::new(self)),
+        match TreeRules::of(self).names_trees {
+            false => ModelState::of(Progress::Boost(Boost::new(self))),
+            true => ModelState::of_trees(self, Boost::new(self)),
         }
     }
 

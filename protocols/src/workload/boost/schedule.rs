@@ -8,8 +8,8 @@ use core::ops::Range;
 
 use quorate_crypto::search::count_node_words;
 
-use super::sealed::SEALED_EDITION;
-use super::{BoostSpec, MAX_BOOST_DEPTH, SEQUENTIAL_EDITION, Splits, noisy_bins};
+use super::rules::{Binning, Growth, TreeRules};
+use super::{BoostSpec, MAX_BOOST_DEPTH, Splits, noisy_bins};
 
 /// Largest `learning_rate` x `depth` of staggered trees. Up to `depth` trees correct the same error before the first correction
 /// shows in the gradients, so larger steps overshoot.
@@ -37,7 +37,7 @@ impl BoostSpec {
 
     /// Returns whether a tree begins before the previous one is complete.
     const fn overlaps(&self) -> bool {
-        self.edition > SEQUENTIAL_EDITION
+        !matches!(TreeRules::of(self).growth, Growth::Sequential)
             && matches!(self.splits, Splits::Best)
             && self.learning_rate * self.depth as f64 <= MOST_OVERLAP
     }
@@ -68,11 +68,11 @@ impl BoostSpec {
 
     /// Returns the number of rounds before the first tree.
     const fn sketches(&self) -> u32 {
-        match (self.sketch, self.edition) {
+        match (self.sketch, TreeRules::of(self).binning) {
             (false, _) => 0,
-            (true, 1) => 1,
-            (true, SEALED_EDITION) => noisy_bins::ROUNDS,
-            (true, _) => 2,
+            (true, Binning::Coarse) => 1,
+            (true, Binning::Fine) => 2,
+            (true, Binning::Noisy) => noisy_bins::ROUNDS,
         }
     }
 

@@ -11,6 +11,7 @@ use quorate_crypto::sum::{Ring, SumScheme as _};
 use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
 use super::monotone::{Constraints, to_value};
+use super::rules::{SEALED_EDITION, TreeRules};
 use super::splits::{LEAST_ROWS, round_leaf};
 use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep};
 use super::{ModelError, Splits, Workload, WorkloadError, default_rows, noisy_bins, real, within};
@@ -18,8 +19,6 @@ use crate::payload::{OpenedSum, PayloadKind, SLOPE_BITS};
 use crate::wire::encode;
 use crate::workload::ModelState;
 
-/// The value of [`BoostSpec::edition`] for sealed trees.
-pub(super) const SEALED_EDITION: u8 = 5;
 /// Most rows of all parties together. A sum's unit is then 4, which is still below the effect of `l2`.
 const MOST_ROWS: u64 = 1 << 32;
 /// Most words of a round. The servers hold their shares in memory.
@@ -119,7 +118,7 @@ impl BoostSpec {
     /// Returns whether the servers choose the splits on secret shares, and open no histogram.
     #[must_use]
     pub const fn is_sealed(&self) -> bool {
-        self.edition == SEALED_EDITION
+        TreeRules::of(self).is_sealed
     }
 
     /// Returns sealed trees with the same settings.

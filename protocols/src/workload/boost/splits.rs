@@ -4,6 +4,7 @@
 
 use super::bundles::GainDiscounts;
 use super::monotone::{Constraints, ValueRange, to_value};
+use super::rules::{Splitting, TreeRules};
 use super::{BoostNode, BoostSpec, BoostSplit, HistogramLayout, SCORE_BITS};
 use crate::payload::{SLOPE_BITS, unpair};
 
@@ -58,6 +59,7 @@ impl GradientSums {
 /// The rules by which the nodes of one tree are judged.
 pub(super) struct SplitRule<'a> {
     spec: &'a BoostSpec,
+    splitting: Splitting,
     /// Least sum of second derivatives that so many rows stand behind for sure.
     least: i64,
     layout: HistogramLayout,
@@ -66,8 +68,9 @@ pub(super) struct SplitRule<'a> {
 
 impl<'a> SplitRule<'a> {
     pub(super) fn new(spec: &'a BoostSpec, cuts: &[Vec<u32>], tree: u32) -> Self {
-        let least = match spec.edition {
-            1 => f64::from(spec.min_rows) * spec.most_curvature(),
+        let splitting = TreeRules::of(spec).splitting;
+        let least = match splitting {
+            Splitting::Plain => f64::from(spec.min_rows) * spec.most_curvature(),
             // Fewer rows would drown in noise.
             _ if !spec.sketch => {
                 f64::from(spec.min_rows) * spec.most_curvature() * spec.schema.most_weight()
@@ -79,7 +82,7 @@ impl<'a> SplitRule<'a> {
         #[expect(clippy::cast_possible_truncation, reason = "bounded by `check`")]
         let least = (least * UNIT) as i64;
         let layout = HistogramLayout::new(spec, cuts, tree);
-        Self { spec, least, layout, constraints: Constraints::new(spec, cuts) }
+        Self { spec, splitting, least, layout, constraints: Constraints::new(spec, cuts) }
     }
 
     /// Returns the number of words of a node's histogram.
@@ -96,7 +99,9 @@ impl<'a> SplitRule<'a> {
     fn step(&self, g: f64, h: f64) -> f64 {
         let free = -g / self.curvature(h);
         match self.spec.max_step {
-            bound if bound > 0.0 && self.spec.edition > 1 => free.clamp(-bound, bound),
+            bound if bound > 0.0 && self.splitting == Splitting::Bounded => {
+                free.clamp(-bound, bound)
+            }
             _ => free,
         }
     }
@@ -105,7 +110,7 @@ impl<'a> SplitRule<'a> {
     fn worth(&self, GradientSums(g, h): GradientSums) -> f64 {
         let (g, h) = (g as f64 / UNIT, h as f64 / UNIT);
         let all = self.curvature(h);
-        if self.spec.edition == 1 || self.spec.max_step == 0.0 {
+        if self.splitting == Splitting::Plain || self.spec.max_step == 0.0 {
             return g * g / all;
         }
         let step = self.step(g, h);
@@ -223,7 +228,7 @@ impl<'a> SplitRule<'a> {
             search.draw_discount(discounts);
             let missing = read(own.last()?);
             // Where no value was missing so far, a later one goes the way of most rows.
-            let is_full = self.spec.edition > 1 && missing.1 == 0;
+            let is_full = self.splitting == Splitting::Bounded && missing.1 == 0;
             // The last split tells missing values from all others.
             let splits = bins.min(self.spec.bins as usize - 1);
             let mut left = GradientSums::default();

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::bundles::GainDiscounts;
 use super::monotone::Constraints;
+use super::rules::{Binning, Splitting, TreeRules};
 use super::splits::{GradientSums, SplitRule};
 use super::{BoostSpec, BoostStep, Buckets, HistogramLayout, ModelError, Splits};
 use crate::payload::OpenedSum;
@@ -140,7 +141,7 @@ impl Boost {
         if !spec.sketch {
             let numbers = spec.features().filter(Option::is_none).count();
             let mut cuts = spec.even_cuts();
-            if spec.edition > 1 {
+            if TreeRules::of(spec).binning != Binning::Coarse {
                 cuts.iter_mut().for_each(|cut| *cut = Buckets::first_place(*cut as usize));
             }
             first.cuts = vec![cuts; numbers];
@@ -327,7 +328,8 @@ impl Boost {
                     };
                     found.split = Some(BoostSplit { first: child, ..split });
                     // Of the child with less behind it the sums cost the parties less.
-                    let right = spec.edition > 1 && sides[1].1 < sides[0].1;
+                    let right = TreeRules::of(spec).splitting == Splitting::Bounded
+                        && sides[1].1 < sides[0].1;
                     tree.nodes.extend(sides.map(|side| rule.make_child(share, parent, side)));
                     rule.constraints.restrain_children(tree, node);
                     if !is_last && spec.renews_slopes_at(level) {

@@ -4,8 +4,8 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::ser::SerializeTuple as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::sealed::SEALED_EDITION;
-use super::{BoostSpec, RealTarget, Schema, Splits};
+use crate::workload::boost::rules::{FIRST_EDITION, SEALED_EDITION};
+use crate::workload::{BoostSpec, RealTarget, Schema, Splits};
 
 /// The fields that jobs of the first edition have, in their order.
 #[derive(Serialize, Deserialize)]
@@ -46,7 +46,7 @@ impl Serialize for BoostSpec {
         if serializer.is_human_readable() {
             return Self::serialize(self, serializer);
         }
-        let is_later = self.edition > 1;
+        let is_later = self.edition > FIRST_EDITION;
         let released = FirstEditionFields {
             schema: &self.schema,
             real: self.real,
@@ -103,11 +103,16 @@ impl<'de> Visitor<'de> for Editions {
         let missing = || A::Error::custom("a setting is missing");
         let first: FirstEditionFields<Schema> = parts.next_element()?.ok_or_else(missing)?;
         let later = match first.sketch {
-            0 | 1 => Later { edition: 1, max_step: 0.0, class_weights: Vec::new(), pair_bits: 0 },
+            0 | 1 => Later {
+                edition: FIRST_EDITION,
+                max_step: 0.0,
+                class_weights: Vec::new(),
+                pair_bits: 0,
+            },
             2..=5 => parts.next_element()?.ok_or_else(missing)?,
             _ => return Err(A::Error::custom("unknown rules")),
         };
-        if (later.edition > 1, later.edition == SEALED_EDITION)
+        if (later.edition > FIRST_EDITION, later.edition == SEALED_EDITION)
             != (first.sketch > 1, first.sketch > 3)
         {
             return Err(A::Error::custom("unknown rules"));

@@ -1,0 +1,7 @@
+//! Implements the settings that released versions carry inside other fields.
+//!
+//! Their bytes must stay, but only this module knows them. Other code gets typed answers. Add no
+//! further mark: new rules of trees get an `edition`, and a new exchange gets a `protocol`, so that
+//! an earlier version stops instead of computing something else.
+
+mod trees_encoding;

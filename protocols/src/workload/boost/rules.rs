@@ -1,0 +1,108 @@
+//! Implements the table of the editions of boosted trees. Running jobs and stored models keep their
+//! edition, so a row of the table never changes, and new rules get a new row.
+
+use super::BoostSpec;
+
+/// The rules of the first released trees.
+pub(crate) const FIRST_EDITION: u8 = 1;
+/// The latest rules under which trees grow one after another.
+pub(super) const SEQUENTIAL_EDITION: u8 = 2;
+/// The latest rules under which one tree of each output begins in every round.
+pub(super) const STAGGERED_EDITION: u8 = 3;
+/// The latest rules of exact trees; see [`BoostSpec::edition`].
+pub const BOOST_EDITION: u8 = 4;
+/// The rules of sealed trees.
+pub(crate) const SEALED_EDITION: u8 = 5;
+/// The highest edition that this version knows.
+pub(super) const LAST_EDITION: u8 = SEALED_EDITION;
+
+/// The rules that an edition stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TreeRules {
+    /// How numbers are cut into bins.
+    pub binning: Binning,
+    /// How splits and leaves follow from the sums.
+    pub splitting: Splitting,
+    /// When trees begin, if their settings allow them to overlap.
+    pub growth: Growth,
+    /// Whether the state names each finished tree, so that a later job can continue from them.
+    pub names_trees: bool,
+    /// Whether the servers choose the splits on secret shares.
+    pub is_sealed: bool,
+}
+
+/// How numbers are cut into bins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Binning {
+    /// Between whole buckets, from one sketch over all classes.
+    Coarse,
+    /// Within buckets, from two sketches of each class.
+    Fine,
+    /// Within buckets, from counts with noise.
+    Noisy,
+}
+
+/// How splits and leaves follow from the sums.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Splitting {
+    /// A leaf has `min_rows` rows and any value. A round opens the left child, and an unforeseen
+    /// missing value goes right.
+    Plain,
+    /// `max_step` bounds a leaf. A round opens the lighter child, and an unforeseen missing value
+    /// goes with most rows.
+    Bounded,
+}
+
+/// When trees begin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Growth {
+    /// After the previous tree is complete.
+    Sequential,
+    /// One tree of each output in every round.
+    Staggered,
+    /// Several trees of each output in every round.
+    Bundled,
+}
+
+impl TreeRules {
+    /// Returns the rules of these trees. Checking a job rejects an unknown edition.
+    #[inline]
+    #[must_use]
+    pub const fn of(trees: &BoostSpec) -> Self {
+        use Binning::{Coarse, Fine, Noisy};
+        use Growth::{Bundled, Sequential, Staggered};
+        use Splitting::{Bounded, Plain};
+        let (binning, splitting, growth, names_trees, is_sealed) = match trees.edition {
+            SEQUENTIAL_EDITION => (Fine, Bounded, Sequential, true, false),
+            STAGGERED_EDITION => (Fine, Bounded, Staggered, true, false),
+            BOOST_EDITION => (Fine, Bounded, Bundled, true, false),
+            SEALED_EDITION => (Noisy, Bounded, Bundled, true, true),
+            _ => (Coarse, Plain, Sequential, false, false),
+        };
+        Self { binning, splitting, growth, names_trees, is_sealed }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::{Column, ColumnKind, JobTerms, Schema, Workload};
+
+    /// Otherwise an aggregator would train exact trees for a client that asks for a safer kind.
+    #[test]
+    fn a_later_edition_is_rejected_instead_of_replaced() {
+        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+        let columns = vec![Column { name: "x".into(), kind }];
+        let schema = Schema { columns, target: "t".into(), classes: vec!["0".into(), "1".into()] };
+        for has_noise in [false, true] {
+            let terms = JobTerms { parties: 3, has_noise, ..JobTerms::default() };
+            let is_accepted = |edition| {
+                let trees = BoostSpec { edition, ..BoostSpec::default_for(schema.clone()) };
+                Workload::Boost(trees).settled(&terms).check().is_ok()
+            };
+            let editions = [FIRST_EDITION, BOOST_EDITION, LAST_EDITION + 1, u8::MAX];
+            assert_eq!(editions.map(is_accepted), [true, true, false, false]);
+        }
+    }
+}
