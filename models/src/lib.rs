@@ -8,6 +8,7 @@ mod draw;
 pub mod internal;
 pub mod job;
 pub mod learn;
+mod legacy;
 pub mod numbers;
 pub mod payments;
 pub mod result_file;

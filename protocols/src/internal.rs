@@ -4,6 +4,7 @@ use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+pub use crate::legacy::budget_limit::BudgetLimit;
 pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,
@@ -27,10 +28,6 @@ pub struct JobEnded {
     pub manifest: Hash,
 }
 crate::postcard_body!(JobEnded, "quorate/job-ended/1");
-
-/// The [`epsilon`](crate::policy::NoiseSpec::epsilon) of a job that leaves the data set's limit to its owner. Released versions accept
-/// this value, and it tightens no limit there.
-pub const NO_TOTAL_EPSILON: f64 = 999_999.5;
 
 /// Returns the low bits that a party drops from its sums of products, in a job with this `max_rows`.
 #[must_use]

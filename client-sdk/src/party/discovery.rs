@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::internal::NO_TOTAL_EPSILON;
+use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
@@ -42,7 +42,9 @@ impl PartyCore {
     /// Rejects a job with `format = 2` unless all its rounds fit the budget, so that none is spent on a job that cannot finish.
     async fn check_budget(&self, manifest: &Manifest) -> Result<(), PartyError> {
         let rounds = manifest.workload.rounds();
-        let charge = manifest.charge(0).filter(|own| own.noise.epsilon == NO_TOTAL_EPSILON);
+        let charge = manifest
+            .charge(0)
+            .filter(|charge| BudgetLimit::of(&charge.noise) == BudgetLimit::SetByOwner);
         let Some(mut charge) = charge.filter(|_| rounds > 0) else { return Ok(()) };
         // One round with this noise costs as much as all rounds.
         charge.noise.multiplier /= f64::from(rounds).sqrt();

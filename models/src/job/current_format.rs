@@ -2,14 +2,14 @@
 //!
 //! Each rule rewrites keys that released aggregators know, so the job runs on them too.
 
-use quorate_protocols::internal::NO_TOTAL_EPSILON;
+use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{FullAuditSpec, JobTerms};
 
 use super::JobFile;
 use super::settings::take_workload;
 use super::spec::packed;
-use crate::learn::held_out::mark_seed;
+use crate::legacy::validation::seed_validation_by_values;
 
 /// Keeps a computed multiplier large enough if a JSON parser rounds it down.
 const MULTIPLIER_MARGIN: f64 = 1.0 + 1e-9;
@@ -22,12 +22,12 @@ impl JobFile {
             job.next = Some(packed(&FullAuditSpec { workload }.into()));
         }
         if let Some(train) = job.train.as_mut().filter(|_| job.held_out.is_some()) {
-            train.seed = mark_seed(train.seed);
+            train.seed = seed_validation_by_values(train.seed);
         }
         if let Some(trees) = job.boost.as_mut().filter(|trees| !trees.is_sealed())
             && (job.held_out.is_some() || trees.held_out_permille > 0)
         {
-            trees.seed = mark_seed(trees.seed);
+            trees.seed = seed_validation_by_values(trees.seed);
         }
         self.separate_epsilon()
     }
@@ -62,7 +62,7 @@ impl JobFile {
             ));
         }
         table.noise_multiplier.get_or_insert(noise.multiplier * MULTIPLIER_MARGIN);
-        table.epsilon = NO_TOTAL_EPSILON;
+        table.epsilon = BudgetLimit::SetByOwner.encode();
         job.privacy = Some(table);
         Ok(())
     }
@@ -79,7 +79,6 @@ mod tests {
 
     use super::*;
     use crate::job::{JobSpec, job_examples};
-    use crate::learn::held_out::is_marked_seed;
 
     const SCHEMA: &str = "schema = { target = 't', classes = ['0', '1'], columns = [{ name = 'x', kind = { category = { levels = ['a'] } } }] }";
 
@@ -105,7 +104,7 @@ mod tests {
             let mut job = JobFile::read(text).unwrap();
             let Some(table) = &mut job.spec.privacy else { continue };
             (table.epsilon, table.noise_multiplier) = (3.0, None);
-            for (format, total) in [(1, 3.0), (2, NO_TOTAL_EPSILON)] {
+            for (format, total) in [(1, 3.0), (2, 999_999.5)] {
                 job.newer.format = Some(format);
                 let manifest = submit(job.clone()).unwrap();
                 let spent = manifest.epsilon().unwrap().0;
@@ -135,17 +134,16 @@ mod tests {
             for (general, expected) in [
                 ("validation_fraction = 0.2", 7),
                 ("format = 2", 7),
-                ("format = 2\nvalidation_fraction = 0.2", mark_seed(7)),
+                ("format = 2\nvalidation_fraction = 0.2", seed_validation_by_values(7)),
             ] {
                 let job = read(&format!("{general}\n{table}\nseed = 7\n{SCHEMA}"));
                 let seed = match submit(job).unwrap().workload {
                     Workload::Boost(trees) => trees.seed,
                     other => other.train().unwrap().seed,
                 };
-                assert_eq!((seed, is_marked_seed(seed)), (expected, expected != 7), "{general}");
+                assert_eq!(seed, expected, "{general}");
             }
         }
-        assert_eq!(mark_seed(mark_seed(u64::MAX - 1)), mark_seed(u64::MAX - 1));
     }
 
     #[test]

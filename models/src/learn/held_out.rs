@@ -17,31 +17,13 @@ use utoipa::ToSchema;
 use super::data::Dataset;
 use super::roles::find_date_column;
 pub use super::train::held_out::{counts, split};
-
-/// The upper half of the seed of a job that chooses validation rows by their values.
-///
-/// The mark is in the seed because released services and parties reject any new setting. Marked seeds stay below 2^53, for JSON.
-const SEED_MARK: u64 = 0xC_07E7;
-
-/// Returns the seed with which a job chooses validation rows by their values.
-pub(crate) const fn mark_seed(seed: u64) -> u64 {
-    if is_marked_seed(seed) {
-        seed
-    } else {
-        (SEED_MARK << 32) | ((seed ^ (seed >> 32)) & 0xffff_ffff)
-    }
-}
-
-pub(crate) const fn is_marked_seed(seed: u64) -> bool {
-    seed >> 32 == SEED_MARK
-}
+use crate::legacy::validation::ValidationRule;
 
 /// Returns whether a job chooses its validation rows by the earlier rule, which numbers equal rows.
 pub(super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
     spec.held_out_permille > 0
         && find_date_column(&spec.schema).is_none()
-        && !spec.is_sealed()
-        && !is_marked_seed(spec.seed)
+        && ValidationRule::of_trees(spec) == ValidationRule::ByPosition
 }
 
 /// Returns for each row whether it is a validation row. Rows with equal values are on the same side, whatever their labels.
@@ -609,6 +591,7 @@ mod tests {
     use super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::tests::toy;
     use super::*;
+    use crate::legacy::validation::seed_validation_by_values;
 
     fn spec(model: ModelSpec, classes: u32, rows: u32) -> (EvaluatedSpec, Dataset) {
         let table = toy(rows, classes);
@@ -650,12 +633,12 @@ mod tests {
     #[test]
     fn a_row_is_held_out_wherever_it_stands() {
         let (mut spec, data) = spec(ModelSpec::LOGISTIC, 2, 1000);
-        spec.train.seed = mark_seed(0);
+        spec.train.seed = seed_validation_by_values(0);
         let exact = BoostSpec {
             held_out_permille: 300,
             ..BoostSpec::default_for(spec.train.schema.clone())
         };
-        let marked = BoostSpec { seed: mark_seed(0), ..exact.clone() };
+        let marked = BoostSpec { seed: seed_validation_by_values(0), ..exact.clone() };
         let sealed = exact.into_sealed();
         let rules: [&HoldOut<'_>; 3] = [
             &|party, data| split(&spec, party, data).1,

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::words::find_truth;
 use super::{meaning, name_key};
-use crate::learn::held_out::is_marked_seed;
+use crate::legacy::validation::ValidationRule;
 use crate::schema_file::PartySchema;
 pub(crate) use draft::SketchRequest;
 
@@ -121,7 +121,8 @@ impl std::fmt::Display for RowSelection {
 /// Returns whether a job chooses its validation rows by their positions, so that the order of the rows changes its sums.
 #[must_use]
 pub fn depends_on_order(workload: &Workload) -> bool {
-    workload.holds_out() && workload.train().is_some_and(|train| !is_marked_seed(train.seed))
+    workload.holds_out()
+        && workload.train().map(ValidationRule::of_weights) == Some(ValidationRule::ByPosition)
 }
 
 /// How a table differs from an earlier one.

@@ -4,4 +4,7 @@
 //! further mark: new rules of trees get an `edition`, and a new exchange gets a `protocol`, so that
 //! an earlier version stops instead of computing something else.
 
+pub(crate) mod budget_limit;
+mod sealed_unit;
+pub(crate) mod table_version;
 mod trees_encoding;

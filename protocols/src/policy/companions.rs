@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Name;
 use crate::job::Manifest;
+use crate::legacy::table_version::is_small_change;
+#[doc(hidden)]
+pub use crate::legacy::table_version::number_version;
 use crate::postcard_body;
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;
@@ -22,22 +25,6 @@ pub const LEAST_COMPANIONS: u32 = 3;
 /// Returns the least number of organisations in a group that a sum of this job creates.
 pub(crate) fn least_companions(manifest: &Manifest) -> u32 {
     manifest.k_min.saturating_add(manifest.colluders).max(LEAST_COMPANIONS)
-}
-
-/// The lowest version number that can mark a small change. Parties before 0.5.0 count up from 0, and never get this far.
-const FIRST_MARKED: u32 = 1 << 16;
-
-/// Returns whether a version of a table differs in few rows from an earlier one. Such a change needs companions, and is none.
-const fn is_small_change(version: u32) -> bool {
-    version >= FIRST_MARKED && version % 2 == 1
-}
-
-/// Returns the lowest version number from `next` on that says whether the change `is_small`.
-#[doc(hidden)]
-#[must_use]
-pub fn number_version(next: u32, is_small: bool) -> u32 {
-    let next = if is_small { next.max(FIRST_MARKED) } else { next };
-    next.saturating_add(u32::from(is_small_change(next) != is_small))
 }
 
 /// A data set of a party, as its submissions name it.

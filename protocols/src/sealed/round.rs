@@ -65,7 +65,7 @@ impl SealedRound {
         let (sealed, candidates) = (HEAD..words - open, spec.count_candidates());
         Ok(Self {
             shape: SearchShape {
-                rule: spec.split_rule(spec.pair_bits),
+                rule: spec.split_rule(spec.most_dropped_bits()),
                 nodes: sealed.len() / count_node_words(candidates),
                 candidates,
             },

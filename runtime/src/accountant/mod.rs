@@ -10,7 +10,7 @@ pub(crate) mod limit;
 use std::collections::BTreeMap;
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::internal::NO_TOTAL_EPSILON;
+use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::machine::Output;
 use quorate_protocols::policy::{
     BudgetAccount, Charge, JobCharges, MOST_EPSILON, PrivacyBudget, Spent,
@@ -75,9 +75,11 @@ impl Accountant {
 
     /// Returns the owner's limit, or the default for a job that sets no total itself.
     fn choose_limit(&self, charge: &Charge) -> Option<f64> {
-        let total = charge.noise.epsilon;
-        // Released vertical jobs had no limit, and cannot be told from new ones.
-        let has_default = total == NO_TOTAL_EPSILON || (total.is_infinite() && self.requires_noise);
+        let has_default = match BudgetLimit::of(&charge.noise) {
+            BudgetLimit::SetByOwner => true,
+            // Released vertical jobs had no limit, and cannot be told from new ones.
+            BudgetLimit::SetByJob(total) => total.is_infinite() && self.requires_noise,
+        };
         self.limit.or(has_default.then_some(MOST_EPSILON))
     }
 
@@ -376,8 +378,8 @@ mod tests {
     async fn jobs_that_set_no_total_stop_at_the_default_or_at_the_owners_limit() {
         // At delta 1e-6, three such jobs cost epsilon 9.8 and four 11.7. Their own delta would admit five.
         for (limit, requires_noise, total, expected) in [
-            (None, false, NO_TOTAL_EPSILON, 3),
-            (Some(12.0), false, NO_TOTAL_EPSILON, 4),
+            (None, false, BudgetLimit::SetByOwner.encode(), 3),
+            (Some(12.0), false, BudgetLimit::SetByOwner.encode(), 4),
             (None, true, f64::INFINITY, 3),
             (None, false, f64::INFINITY, 6),
             (None, true, 1e6, 6),

@@ -8,13 +8,13 @@ use serde::Serialize;
 
 use super::super::LearnError;
 use super::super::data::{Dataset, Table};
-use super::super::held_out::is_marked_seed;
 use super::super::learner::HeldOutParts;
 use super::super::model_file::ModelFile;
 use super::super::table_read::TableRead;
 use super::super::train::shuffle;
 use super::full::{compare_fits, score_fits};
 use super::{apart, is_marked, plan, train_references};
+use crate::legacy::validation::ValidationRule;
 
 /// The settings of [`find_exposed_rows`].
 #[derive(Clone, Copy, Debug)]
@@ -136,7 +136,8 @@ fn check_split<'a>(
         )));
     }
     let mut members = model.history.iter().flat_map(|round| &round.members);
-    let is_by_party = model.workload.train().is_some_and(|train| !is_marked_seed(train.seed));
+    let is_by_party =
+        model.workload.train().map(ValidationRule::of_weights) == Some(ValidationRule::ByPosition);
     if is_by_party && !members.any(|member| member.as_str() == party) {
         return Err(LearnError::Data(format!(
             "the validation rows depend on the party's name, and no party of this training is named {party:?}; pass \

@@ -15,8 +15,8 @@ use crate::internal::{
     wrap_shards,
 };
 use crate::learn::data::Dataset;
-use crate::learn::held_out::mark_seed;
 use crate::learn::learner::{Model, RoundInput};
+use crate::legacy::validation::seed_validation_by_values;
 use crate::sample_jobs::{counts, exact, texts};
 use crate::table::{OwnColumns, ReadOptions, Table};
 
@@ -136,7 +136,7 @@ fn shards_add_up_to_the_rounds_of_one_table() {
             trees: 6,
             depth: 2,
             edition: 4,
-            seed: mark_seed(1),
+            seed: seed_validation_by_values(1),
             ..BoostSpec::default_for(schema)
         };
         let plain = BoostSpec { held_out_permille: 250, patience: 6, max_rows, ..plain };

@@ -9,16 +9,17 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
-use super::super::held_out::{Bins, choose_by_values, is_marked_seed};
+use super::super::held_out::{Bins, choose_by_values};
 use super::features::Design;
 use super::model::{LossFunction, Net, ROW_LOSS, clipped, decode, probabilities};
+use crate::legacy::validation::ValidationRule;
 
 /// Returns the rows that a party trains on and those that it holds out.
 #[must_use]
 pub fn split(spec: &EvaluatedSpec, party: &str, data: &Dataset) -> (Dataset, Dataset) {
-    let chosen = match is_marked_seed(spec.train.seed) {
-        true => choose_by_values(data, spec.train.seed, spec.held_out_permille),
-        false => choose_by_party(spec, party, data),
+    let chosen = match ValidationRule::of_weights(&spec.train) {
+        ValidationRule::ByValues => choose_by_values(data, spec.train.seed, spec.held_out_permille),
+        ValidationRule::ByPosition => choose_by_party(spec, party, data),
     };
     let (held_out, training): (Vec<usize>, Vec<usize>) =
         (0..data.rows).partition(|row| chosen[*row]);

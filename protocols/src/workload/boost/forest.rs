@@ -62,9 +62,10 @@ impl Forest {
     fn rest(&self) -> Self {
         let Boost { round, cuts, base, trees, open, parents: _, best } = &self.boost;
         let trees = trees.get(self.sealed as usize..).unwrap_or_default().to_vec();
-        let (cuts, open, parents) =
-            (cuts.clone(), open.clone(), Vec::from_iter(self.boost.find_unit()));
-        let boost = Boost { round: *round, cuts, base: *base, trees, open, parents, best: *best };
+        let (cuts, open, parents) = (cuts.clone(), open.clone(), Vec::new());
+        let mut boost =
+            Boost { round: *round, cuts, base: *base, trees, open, parents, best: *best };
+        boost.set_unit(self.boost.find_unit());
         Self { boost, ..*self }
     }
 
@@ -176,7 +177,7 @@ impl ModelState {
             Progress::Forest(forest) => {
                 let is_checkpoint =
                     forest.is_staggered() && forest.boost.round.is_multiple_of(CHECKPOINT_ROUNDS);
-                forest.boost.parents.len() > 1 && !is_checkpoint
+                forest.boost.holds_histograms() && !is_checkpoint
             }
             _ => false,
         }

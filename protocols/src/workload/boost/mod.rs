@@ -431,7 +431,8 @@ impl BoostSpec {
     /// rows must repeat, each number therefore gets its own word. [Few bins](Self::with_precision_for) have the same effect later.
     pub(super) fn with_room(self, terms: &JobTerms) -> Self {
         if self.is_sealed() {
-            return Self { pair_bits: self.count_most_dropped_bits(terms.parties), ..self };
+            let bits = self.count_most_dropped_bits(terms.parties);
+            return self.with_most_dropped_bits(bits);
         }
         let rows = u64::from(terms.parties).saturating_mul(self.max_rows);
         let has_few_cells = self.widths().fold(1, u64::saturating_mul) < rows;

@@ -1,7 +1,7 @@
 //! Implements the unit of the sums of sealed trees, which the search multiplies within one word.
 //!
-//! The manifest's `pair_bits` suits the most rows that a job allows. Its first round opens the rows that it really has, with noise,
-//! and later rounds use the finer unit that suits these.
+//! The manifest's unit suits the most rows that a job allows. Its first round opens the rows that
+//! it really has, with noise, and later rounds use the finer unit that suits these.
 
 use core::ops::RangeInclusive;
 
@@ -34,27 +34,27 @@ impl BoostSpec {
         u8::try_from((bits + SLOPE_BITS).saturating_sub(SUM_BITS)).unwrap_or(u8::MAX)
     }
 
-    /// Returns the `pair_bits` of so many parties.
+    /// Returns the most bits that so many parties must drop.
     pub(crate) fn count_most_dropped_bits(&self, parties: u32) -> u8 {
         self.count_excess_bits(self.max_rows.saturating_mul(parties.into()))
     }
 
     /// Returns the fewest bits that a round drops.
     pub(crate) fn count_least_dropped_bits(&self) -> u8 {
-        self.count_excess_bits(USUAL_ROWS).min(self.pair_bits)
+        self.count_excess_bits(USUAL_ROWS).min(self.most_dropped_bits())
     }
 
     /// Returns the numbers of bits that a round may drop.
     pub(crate) fn allow_dropped_bits(&self) -> RangeInclusive<u8> {
-        self.count_least_dropped_bits()..=self.pair_bits
+        self.count_least_dropped_bits()..=self.most_dropped_bits()
     }
 
-    /// Returns the most parties for which `pair_bits` leaves room.
+    /// Returns the most parties for which the manifest's unit leaves room.
     pub(super) fn bound_parties(&self) -> u64 {
-        if self.pair_bits == 0 {
+        if self.most_dropped_bits() == 0 {
             return MAX_PARTIES.into();
         }
-        let rows = 1u64 << (SUM_BITS - SLOPE_BITS + u32::from(self.pair_bits));
+        let rows = 1u64 << (SUM_BITS - SLOPE_BITS + u32::from(self.most_dropped_bits()));
         (rows / self.schema.weigh_rows(self.max_rows).max(1)).clamp(1, MAX_PARTIES.into())
     }
 
@@ -67,7 +67,7 @@ impl BoostSpec {
     #[must_use]
     pub fn shorten_loss(&self, change: i64) -> i64 {
         let bits = self.count_least_dropped_bits();
-        let sharing = if bits < self.pair_bits { self.bound_parties() } else { 1 };
+        let sharing = if bits < self.most_dropped_bits() { self.bound_parties() } else { 1 };
         let most = (1 << SUM_BITS) / sharing.cast_signed();
         shorten(change, bits.into()).clamp(-most, most)
     }
@@ -79,18 +79,12 @@ impl Boost {
     #[must_use]
     pub fn count_dropped_bits(&self, spec: &BoostSpec) -> u8 {
         let bits = self.find_unit().and_then(|bits| u8::try_from(bits).ok()).unwrap_or(0);
-        bits.clamp(spec.count_least_dropped_bits(), spec.pair_bits)
-    }
-
-    /// Returns the word that sealed trees on large tables keep in [`Boost::parents`]. Histograms have more than one.
-    pub(super) const fn find_unit(&self) -> Option<i64> {
-        if let [bits] = self.parents.as_slice() { Some(*bits) } else { None }
+        bits.clamp(spec.count_least_dropped_bits(), spec.most_dropped_bits())
     }
 
     /// Chooses the unit for so many rows of all parties.
     pub(super) fn fit_unit(&mut self, spec: &BoostSpec, rows: u64) {
-        let bits = spec.count_excess_bits(rows).min(spec.pair_bits);
-        self.parents =
-            Vec::from_iter((bits > spec.count_least_dropped_bits()).then_some(bits.into()));
+        let bits = spec.count_excess_bits(rows).min(spec.most_dropped_bits());
+        self.set_unit((bits > spec.count_least_dropped_bits()).then_some(bits.into()));
     }
 }

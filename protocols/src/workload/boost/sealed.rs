@@ -189,7 +189,7 @@ impl BoostSpec {
         }
         real("l2 of sealed trees", self.l2, 1e-3, 1e6)?;
         within("min_rows of sealed trees", u64::from(self.min_rows), 1, 1 << 20)?;
-        within("pair_bits", u64::from(self.pair_bits), 0, u64::from(SLOPE_BITS) + 3)?;
+        within("pair_bits", self.most_dropped_bits().into(), 0, u64::from(SLOPE_BITS) + 3)?;
         within(
             "values of a round of sealed trees",
             self.count_widest_round().max(self.count_open(0)),
@@ -200,10 +200,9 @@ impl BoostSpec {
 
     /// Returns why so many parties cannot train these sealed trees, if they cannot.
     pub(crate) fn find_sealed_fault(&self, parties: u32) -> Option<String> {
-        let bits = self.count_most_dropped_bits(parties);
-        (self.pair_bits != bits).then(|| {
-            format!("pair_bits is {}, but these sealed trees require {bits}", self.pair_bits)
-        })
+        let (found, needed) = (self.most_dropped_bits(), self.count_most_dropped_bits(parties));
+        (found != needed)
+            .then(|| format!("pair_bits is {found}, but these sealed trees require {needed}"))
     }
 
     /// Returns the setting by which the trees from round `first` on could show single rows, with its remedy.

@@ -40,7 +40,7 @@ pub struct Boost {
     /// [`Self::open_nodes`].
     pub open: Vec<(u32, u32)>,
     /// Sums of their parents, node by node, from which those of their siblings follow. Roots have none, and neither
-    /// do nodes whose siblings are open too. Sealed trees open no sums, and on large tables keep only their unit here.
+    /// do nodes whose siblings are open too. Sealed trees open no sums.
     pub parents: Vec<i64>,
     /// The trees that are best on held-out rows so far.
     pub best: Option<BestTrees>,
@@ -172,7 +172,7 @@ impl Boost {
         let held_out = usize::try_from(spec.held_out_cells()).map_err(|_| ModelError::NotASum)?;
         let step = spec.step(self.round).0;
         let slopes = match step {
-            BoostStep::Sketch if spec.edition > 1 => {
+            BoostStep::Sketch if TreeRules::of(spec).binning == Binning::Fine => {
                 next.cuts = super::bins::cells(spec, &sum.body)?;
                 next.base = base(spec, &sum.body);
                 return Ok(next);
@@ -414,7 +414,9 @@ impl Boost {
         let (cuts, base, trees) = (self.cuts.clone(), self.base, trees.to_vec());
         let mut next =
             Self { round: spec.first_round(grown), cuts, base, trees, ..Self::default() };
-        next.parents.extend(self.find_unit().filter(|_| spec.is_sealed()));
+        if spec.is_sealed() {
+            next.set_unit(self.find_unit());
+        }
         next.begin(spec);
         next
     }

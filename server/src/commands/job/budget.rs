@@ -5,7 +5,7 @@ use quorate_client::api::{AuthorityInfo, JobStatus};
 use quorate_crypto::dp::account::{epsilon_gaussian, epsilon_zcdp};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::label_charge;
-use quorate_protocols::internal::NO_TOTAL_EPSILON;
+use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::policy::{
     MOST_EPSILON, Mechanism, NoiseSpec, OWNER_DELTA, RHO_BITS, Spent, Unit,
@@ -110,9 +110,11 @@ pub(super) async fn read_account<'a>(
     let spent = all.into_iter().find(|spent| spent.data_set == noise.data_set);
     let AuthorityLimit { max_epsilon } = authority.json("/v1/authority").await?;
     // A job that sets the total itself is shown against that total.
-    let (limit, limit_delta) = match noise.epsilon == NO_TOTAL_EPSILON {
-        true => (max_epsilon.unwrap_or(MOST_EPSILON), noise.delta.min(OWNER_DELTA)),
-        false => (noise.epsilon, noise.delta),
+    let (limit, limit_delta) = match BudgetLimit::of(noise) {
+        BudgetLimit::SetByOwner => {
+            (max_epsilon.unwrap_or(MOST_EPSILON), noise.delta.min(OWNER_DELTA))
+        }
+        BudgetLimit::SetByJob(total) => (total, noise.delta),
     };
     let rounds = manifest.workload.charges();
     let rho = noise.rho() as f64 / 2f64.powi(RHO_BITS.cast_signed());

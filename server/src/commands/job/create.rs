@@ -15,7 +15,7 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
 use quorate_protocols::fedv::label_charge;
-use quorate_protocols::internal::NO_TOTAL_EPSILON;
+use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::policy::Charge;
 use quorate_protocols::wire::Name;
@@ -368,7 +368,7 @@ async fn check_authority(
         ));
     }
     if let Some(Charge { mut noise, .. }) = label_charge(manifest).filter(|_| limits_labels) {
-        noise.epsilon = NO_TOTAL_EPSILON;
+        noise.epsilon = BudgetLimit::SetByOwner.encode();
         let budget = budget::read_account(&client, manifest, &noise).await?;
         found.hopeless = (budget.rounds_left() == 0).then(|| {
             format!(
@@ -388,7 +388,7 @@ async fn check_authority(
                 noise.data_set, budget.epsilon
             )
         };
-        if left < u64::from(rounds) && noise.epsilon == NO_TOTAL_EPSILON {
+        if left < u64::from(rounds) && BudgetLimit::of(noise) == BudgetLimit::SetByOwner {
             found.hopeless = Some(format!(
                 "{}; nothing was created. Lower the job's epsilon, or ask the authority's operator to raise --max-epsilon",
                 room(&left.to_string())

@@ -11,9 +11,9 @@ use super::sealed::seal;
 use super::*;
 use crate::learn::evaluate::counts;
 use crate::learn::fit::FittedBlocks;
-use crate::learn::held_out::mark_seed;
 use crate::learn::roles::find_aimed_role;
 use crate::learn::threshold::AlertChoice;
+use crate::legacy::validation::seed_validation_by_values;
 
 /// Returns small trees on the column `x`, with the weight column `w` if it has a bound.
 fn make_spec(most: Option<f64>) -> BoostSpec {
@@ -25,7 +25,13 @@ fn make_spec(most: Option<f64>) -> BoostSpec {
         schema.add_role("w", ColumnRole::Weight(WeightBounds::new(most, Some(1.0))));
     }
     let defaults = BoostSpec::default_for(schema);
-    BoostSpec { trees: 12, depth: 3, learning_rate: 0.4, seed: mark_seed(1), ..defaults }
+    BoostSpec {
+        trees: 12,
+        depth: 3,
+        learning_rate: 0.4,
+        seed: seed_validation_by_values(1),
+        ..defaults
+    }
 }
 
 fn parse(rows: &str) -> Table {
