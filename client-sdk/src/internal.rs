@@ -4,6 +4,7 @@ pub use quorate_models::internal::LabelCheck;
 pub use quorate_models::internal::RowBlocks;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::write_beside;
+pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
 
 pub use crate::party::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained, decline_job,

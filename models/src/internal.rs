@@ -6,6 +6,10 @@ use std::path::{Path, PathBuf};
 use quorate_protocols::json::Hex32;
 use quorate_protocols::workload::{Schema, Workload};
 
+pub use crate::job::draft::JobDraft;
+pub use crate::job::resolve::Services;
+pub use crate::job::resolved::Job;
+pub use crate::job::trees_draft::TreesDraft;
 use crate::learn::LearnError;
 pub use crate::learn::blocks::RowBlocks;
 pub use crate::learn::compare::make_small_trees;
@@ -15,6 +19,7 @@ pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::scaling_check::find_scaling_fault;
 pub use crate::learn::shard_answers::answer_request;
 use crate::learn::table_read::TableRead;
+pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::payments::reader::{read_fit_accounts, read_fit_payments};
 use crate::schema_file::SchemaDocument;
 use crate::schema_file::agreement::FEW_LEVELS;

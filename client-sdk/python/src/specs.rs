@@ -2,6 +2,7 @@
 
 use pyo3::prelude::*;
 use quorate_client::api::{JobFile, JobSpec, KeyCatalog, RENAMED_KEYS};
+use quorate_client::internal::{JobDraft, Services, to_sparse_request};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::data::{Hints, LeftOut};
@@ -15,7 +16,7 @@ use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaCheck, SchemaDocument};
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, WORKLOAD_TABLES, Workload};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::errors::{misused, of_party, warn};
 use crate::frames::Frame;
@@ -140,8 +141,7 @@ pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<S
 /// Returns the keys of a job file's `[boost]` that sealed trees keep, or `None` if it has no such table.
 #[pyfunction]
 pub(crate) fn written_tree_keys(text: &str) -> Option<Vec<&'static str>> {
-    let job = JobFile::read(text).ok()?;
-    job.boost.is_some().then(|| job.list_kept_tree_keys())
+    Some(JobDraft::read(text).ok()?.boost?.list_chosen_keys())
 }
 
 /// Applies `format` and `sealed`. Returns the request without them, and a note if the trees are exact.
@@ -155,51 +155,19 @@ pub(crate) fn settle_sealing(
     written: Option<Vec<String>>,
     can_seal: &Bound<'_, PyAny>,
 ) -> PyResult<(String, Option<String>)> {
-    let Ok(mut job) = serde_json::from_str::<JobFile>(&request) else {
+    let (Ok(mut draft), Ok(keys)) =
+        (serde_json::from_str::<JobDraft>(&request), serde_json::from_str(&request))
+    else {
         // The aggregator reports the fault.
         return Ok((request, None));
     };
-    if let Some(written) = written {
-        job.omit_tree_keys();
-        written.iter().for_each(|key| job.keep_tree_key(key));
+    if let Some((trees, written)) = draft.trees_mut().zip(written) {
+        trees.keep_only(&written);
     }
-    let mut before = job.spec.clone();
-    let can_seal = job.has_trees() && can_seal.call0()?.is_truthy()?;
-    let note = job.settle_sealing(can_seal).map_err(|rejection| of_party(py, &rejection.into()))?;
-    // The rest stays as it was written, because earlier aggregators reject keys that this version would add.
-    let mut keys: serde_json::Map<String, Value> =
-        serde_json::from_str(&request).map_err(|error| misused(py, error))?;
-    keys.retain(|key, _| !["format", "sealed", "monotone", "validation_date"].contains(&&**key));
-    if let (Some(old), Some(new)) = (&before.train, &job.train)
-        && old.seed != new.seed
-    {
-        set_seed(&mut keys, "train", new.seed);
-    }
-    if let (Some(old), Some(new)) = (&mut before.boost, &job.boost)
-        && core::mem::replace(&mut old.seed, new.seed) != new.seed
-    {
-        set_seed(&mut keys, "boost", new.seed);
-    }
-    if job.privacy != before.privacy {
-        keys.insert("privacy".to_owned(), json!(job.privacy));
-    }
-    if job.next != before.next {
-        keys.remove("audit");
-        keys.insert("next".to_owned(), json!(job.next));
-    }
-    if job.boost != before.boost {
-        keys.insert("boost".to_owned(), json!(job.boost));
-    }
-    if job.tune != before.tune {
-        keys.insert("tune".to_owned(), json!(job.tune));
-    }
-    Ok((Value::Object(keys).to_string(), note))
-}
-
-fn set_seed(keys: &mut serde_json::Map<String, Value>, table: &str, seed: u64) {
-    if let Some(Value::Object(table)) = keys.get_mut(table) {
-        table.insert("seed".to_owned(), seed.into());
-    }
+    let services = Services { can_seal: draft.has_trees() && can_seal.call0()?.is_truthy()? };
+    let (request, note) = to_sparse_request(keys, draft, services)
+        .map_err(|rejection| of_party(py, &rejection.into()))?;
+    Ok((request.to_string(), note))
 }
 
 /// Returns the default of `prove_bound`. `robust` is the value of that key as JSON, or `null`.

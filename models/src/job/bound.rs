@@ -1,58 +1,31 @@
 //! Implements the key `prove_bound`.
 
-use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::workload::Robust;
+use quorate_protocols::rejection::Rejection;
 
-use super::defaults;
-use super::settings::JobSettings;
-use super::spec::JobSpec;
+use super::resolved::{Job, reject};
 
-impl JobSpec {
-    /// Returns whether a client asks for the proof if the job's author has not set `prove_bound`.
-    #[must_use]
-    pub fn proves_bound_by_default(&self) -> bool {
-        Self::choose_proof(Some(&self.scheme), self.robust)
-    }
-
-    /// Returns a client's default of `prove_bound` for a job with these keys.
-    ///
-    /// Groups get no proof by default. Their median tolerates a liar, whereas an exclusion would end the job.
-    #[must_use]
-    pub fn choose_proof(scheme: Option<&str>, robust: Option<Robust>) -> bool {
-        scheme.is_none_or(|scheme| scheme == defaults::scheme())
-            && robust.is_some_and(|robust| robust.groups == 1)
-    }
-
-    /// Returns the job with `prove_bound = true`: each party must prove that its vector is within the job's bound.
-    ///
-    /// # Errors
-    /// [`Code::BadManifest`] if the scheme is not `pad`. [`JobSpec::into_manifest`] checks the other requirements.
-    pub fn with_proved_bound(self) -> Result<Self, Rejection> {
-        let mut settings = JobSettings::from(self);
-        settings.prove_bound()?;
-        Ok(settings.into_spec())
-    }
-}
-
-impl JobSettings {
-    pub(super) fn prove_bound(&mut self) -> Result<(), Rejection> {
-        if self.keys.scheme != "pad" {
-            let why = format!(
-                "the bound is not proved with scheme {}; set scheme = \"pad\", or set prove_bound = false",
-                self.keys.scheme
-            );
-            return Err(Rejection::new(Code::BadManifest, why));
-        }
+impl Job {
+    pub(crate) fn prove_bound(&mut self) -> Result<(), Rejection> {
+        check_scheme_proves(&self.general.scheme)?;
         self.proves_bound = true;
         Ok(())
     }
 }
 
+pub(crate) fn check_scheme_proves(scheme: &str) -> Result<(), Rejection> {
+    if scheme == "pad" {
+        return Ok(());
+    }
+    Err(reject(format!(
+        "the bound is not proved with scheme {scheme}; set scheme = \"pad\", or set prove_bound = false"
+    )))
+}
+
 #[cfg(test)]
 mod tests {
-    use super::super::JobFile;
-    use super::super::settings::BOUNDED_SCHEME;
-    use super::*;
+    use crate::job::{JobFile, JobSpec};
+
+    const BOUNDED_SCHEME: &str = "pad-bounded";
 
     fn write_job(keys: &str) -> String {
         format!(

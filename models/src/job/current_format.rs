@@ -4,38 +4,41 @@
 
 use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::workload::{FullAuditSpec, JobTerms};
+use quorate_protocols::workload::{FullAuditSpec, JobTerms, Workload};
 
-use super::JobFile;
-use super::settings::take_workload;
-use super::spec::packed;
+use super::resolved::Job;
 use crate::legacy::validation::seed_validation_by_values;
 
 /// Keeps a computed multiplier large enough if a JSON parser rounds it down.
 const MULTIPLIER_MARGIN: f64 = 1.0 + 1e-9;
 
-impl JobFile {
-    /// Rewrites the job so that it has the same meaning without `format = 2`. Its kind of trees must be chosen.
+impl Job {
+    /// Rewrites the job so that it has the same meaning without `format = 2`. Its kind of trees must
+    /// be chosen.
     pub(super) fn apply_current_format(&mut self) -> Result<(), Rejection> {
-        let job = &mut self.spec;
-        if let Some(workload) = job.audit.take_if(|_| job.next.is_none()) {
-            job.next = Some(packed(&FullAuditSpec { workload }.into()));
-        }
-        if let Some(train) = job.train.as_mut().filter(|_| job.held_out.is_some()) {
-            train.seed = seed_validation_by_values(train.seed);
-        }
-        if let Some(trees) = job.boost.as_mut().filter(|trees| !trees.is_sealed())
-            && (job.held_out.is_some() || trees.held_out_permille > 0)
-        {
-            trees.seed = seed_validation_by_values(trees.seed);
+        let holds_out = self.general.held_out.is_some();
+        match &mut self.workload {
+            Workload::Audit(audit) => {
+                self.workload = FullAuditSpec { workload: audit.clone() }.into()
+            }
+            Workload::Train(train) if holds_out => {
+                train.seed = seed_validation_by_values(train.seed)
+            }
+            Workload::Boost(trees)
+                if !trees.is_sealed() && (holds_out || trees.held_out_permille > 0) =>
+            {
+                trees.seed = seed_validation_by_values(trees.seed);
+            }
+            _ => {}
         }
         self.separate_epsilon()
     }
 
-    /// Turns the job's epsilon into a noise multiplier, and leaves the data set's limit to its owners.
+    /// Turns the job's epsilon into a noise multiplier, and leaves the data set's limit to its
+    /// owners.
     fn separate_epsilon(&mut self) -> Result<(), Rejection> {
-        let Some(mut table) = self.spec.privacy.clone() else { return Ok(()) };
-        let job = &mut self.spec;
+        let job = &mut self.general;
+        let Some(mut table) = job.privacy.clone() else { return Ok(()) };
         let terms = JobTerms {
             parties: job.max_parties,
             has_noise: true,
@@ -43,9 +46,8 @@ impl JobFile {
             robust: job.robust,
             ..JobTerms::default()
         };
-        let workload =
-            take_workload(&mut job.clone(), self.newer.workload.clone())?.settled(&terms);
-        // `JobFile::into_manifest` explains why a workload accepts no noise at all.
+        let workload = self.workload.clone().settled(&terms);
+        // `Job::into_manifest` explains why a workload accepts no noise at all.
         if workload.charges() == 0 {
             return Ok(());
         }
@@ -56,8 +58,8 @@ impl JobFile {
             return Err(Rejection::new(
                 Code::BadManifest,
                 format!(
-                    "[privacy]: {rounds} rounds cost epsilon {epsilon:.4}, but the job allows {allowed}; remove noise_multiplier, \
-                     or raise it"
+                    "[privacy]: {rounds} rounds cost epsilon {epsilon:.4}, but the job allows \
+                     {allowed}; remove noise_multiplier, or raise it"
                 ),
             ));
         }
@@ -75,10 +77,10 @@ mod tests {
     use quorate_protocols::job::{AuthorityKey, Manifest};
     use quorate_protocols::model::ModelState;
     use quorate_protocols::wire::Name;
-    use quorate_protocols::workload::{AuditSpec, AuditedTraining, DEFAULT_CODE, Packed, Workload};
+    use quorate_protocols::workload::{AuditSpec, AuditedTraining, DEFAULT_CODE, Packed};
 
     use super::*;
-    use crate::job::{JobSpec, job_examples};
+    use crate::job::{JobFile, JobSpec, job_examples};
 
     const SCHEMA: &str = "schema = { target = 't', classes = ['0', '1'], columns = [{ name = 'x', kind = { category = { levels = ['a'] } } }] }";
 

@@ -1,4 +1,5 @@
-//! Job files with the keys that were added after [`JobSpec`] was released.
+//! Implements the released types for job files. They convert to and from a [`JobDraft`], which does
+//! the work.
 
 use core::ops::{Deref, DerefMut};
 use std::borrow::Cow;
@@ -7,25 +8,26 @@ use std::collections::BTreeMap;
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::json::JobRequest;
-use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    BoostSpec, ByName, ColumnScaling, NamedSchemas, TargetKind, WORKLOAD_TABLES, Workload,
-    WorkloadTable, add_schemas,
+    BoostSpec, ColumnScaling, NamedSchemas, Robust, WORKLOAD_TABLES, Workload, add_schemas,
 };
-use serde::de::value::MapAccessDeserializer;
-use serde::de::{DeserializeSeed, Error as _, IntoDeserializer as _, MapAccess, Visitor};
+use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::openapi::{Deprecated, Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::keys::{RENAMED_KEYS, released_key, standard_key};
-use super::sealing::{OmittedKeys, WrittenTrees};
-use super::settings::JobSettings;
-use super::spec::{SPEC_FIELDS, has_newer_table, newer_tables, one_workload_required};
-use super::{JobSpec, defaults};
-use crate::learn::positive::{PositiveClass, choose_positive};
-use crate::schema_file::shorten_toml_error;
+use super::bound::check_scheme_proves;
+use super::defaults;
+use super::draft::{CURRENT_FORMAT, JobDraft};
+use super::renamed_keys::{RENAMED_KEYS, released_key, standard_key};
+use super::resolve::Services;
+use super::spec::JobSpec;
+use super::trees_draft::{NO_EDITION, OPEN_KEYS};
+use crate::learn::positive::PositiveClass;
+use crate::legacy::carried::{is_newer_table, join_scheme, pack_workload, split_scheme};
+use crate::legacy::request::{resolve_client_keys, take_spec, to_request};
 
 /// A job as its author writes it, in TOML or JSON: a [`JobSpec`] and newer keys.
 ///
@@ -90,7 +92,67 @@ pub struct NewerKeys {
     #[serde(skip)]
     pub workload: Option<Workload>,
     #[serde(skip)]
-    pub(super) omitted: OmittedKeys,
+    omitted: OmittedKeys,
+}
+
+/// The keys of boosted trees that a job's author has left out, among [`OPEN_KEYS`].
+#[derive(Clone, Debug, Default)]
+struct OmittedKeys(Vec<&'static str>);
+
+/// Jobs are compared by their values.
+impl PartialEq for OmittedKeys {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl From<JobDraft> for JobFile {
+    fn from(mut draft: JobDraft) -> Self {
+        let omitted = draft.trees_mut().map(|trees| trees.list_chosen_keys()).map(|chosen| {
+            OmittedKeys(OPEN_KEYS.into_iter().filter(|key| !chosen.contains(key)).collect())
+        });
+        let mut spec = take_spec(&mut draft);
+        let mut workloads = draft.take_workloads();
+        let workload = workloads.next();
+        // A second workload must stay, so that the job is rejected.
+        spec.next = workloads.next().as_ref().map(pack_workload).or(spec.next);
+        let newer = NewerKeys {
+            format: draft.format,
+            sealed: draft.sealed,
+            positive: draft.positive,
+            match_names: draft.match_names,
+            prove_bound: draft.prove_bound,
+            scaling: draft.scaling,
+            monotone: draft.monotone,
+            validation_date: draft.validation_date,
+            workload,
+            omitted: omitted.unwrap_or_default(),
+        };
+        Self { newer, spec }
+    }
+}
+
+impl From<JobFile> for JobDraft {
+    fn from(file: JobFile) -> Self {
+        let chosen = file.list_kept_tree_keys();
+        let JobFile { newer, spec } = file;
+        let mut draft = Self {
+            format: newer.format,
+            sealed: newer.sealed,
+            positive: newer.positive,
+            match_names: newer.match_names,
+            prove_bound: newer.prove_bound,
+            scaling: newer.scaling,
+            monotone: newer.monotone,
+            validation_date: newer.validation_date,
+            workload: newer.workload,
+            ..spec.into()
+        };
+        if let Some(trees) = draft.trees_mut() {
+            trees.keep_only(&chosen);
+        }
+        draft
+    }
 }
 
 impl JobRequest for JobSpec {}
@@ -120,7 +182,7 @@ impl JobFile {
     /// A job of any workload with defaults, as [`JobSpec::of_workload`] makes it.
     #[must_use]
     pub fn of_workload(title: &str, parties: u32, workload: Workload) -> Self {
-        let newer = has_newer_table(&workload).then(|| workload.clone());
+        let newer = workload.table_key().is_some_and(is_newer_table).then(|| workload.clone());
         let mut spec = JobSpec::of_workload(title, parties, workload);
         spec.next.take_if(|_| newer.is_some());
         Self { newer: NewerKeys { workload: newer, ..NewerKeys::default() }, spec }
@@ -131,25 +193,7 @@ impl JobFile {
     /// # Errors
     /// What is wrong with the text, with its line.
     pub fn read(text: &str) -> Result<Self, toml::de::Error> {
-        let mut job: Self = toml::from_str(text).map_err(shorten_toml_error)?;
-        let table: toml::Table = toml::from_str(text).map_err(shorten_toml_error)?;
-        if job.newer.positive.is_none() {
-            job.newer.positive = text_within(&table, "positive");
-        }
-        // The reader of a job file chooses the order of growth. So a client of an earlier version, whose parties cannot grow
-        // staggered trees, still creates jobs that they can run.
-        if !job.is_undecided()
-            && job.newer.omitted.contains("edition")
-            && let Some(boost) = &mut job.spec.boost
-            && let Some(edition) = Self::choose_edition(Some(&job.spec.scheme), boost)
-        {
-            boost.edition = edition;
-        }
-        // For the same reason, the reader chooses the proof.
-        if job.newer.prove_bound.is_none() && job.spec.proves_bound_by_default() {
-            job.newer.prove_bound = Some(true);
-        }
-        Ok(job)
+        JobDraft::read(text).map(Self::from)
     }
 
     /// Returns the `edition` that a client requests for boosted trees under this `scheme`, or `None` to leave the key out.
@@ -157,7 +201,7 @@ impl JobFile {
     /// Only the default scheme gets staggered trees, because other schemes limit the length of a round more tightly.
     #[must_use]
     pub fn choose_edition(scheme: Option<&str>, boost: &BoostSpec) -> Option<u8> {
-        scheme.is_none_or(|scheme| scheme == defaults::scheme()).then(|| boost.choose_edition())
+        defaults::edition(scheme.unwrap_or(&defaults::scheme()), boost)
     }
 
     /// Returns the text of a job file, with the standard names of all keys.
@@ -177,40 +221,24 @@ impl JobFile {
     /// # Errors
     /// As [`JobFile::settle_positive`], and if the job demands sealed trees that its settings do not allow.
     pub fn into_spec(self) -> Result<JobSpec, Rejection> {
-        Ok(self.into_settings(true)?.into_spec())
-    }
-
-    fn into_settings(mut self, can_services_seal: bool) -> Result<JobSettings, Rejection> {
-        self.settle_sealing(can_services_seal)?;
-        if self.newer.positive.is_some() {
-            self.settle_positive()?;
+        // A program may add the workload later, or pass on one of a later version.
+        let NewerKeys { format, prove_bound, .. } = self.newer;
+        let is_plain = self.newer == NewerKeys { format, prove_bound, ..NewerKeys::default() }
+            && format.is_none_or(|format| {
+                format == 1 || format == CURRENT_FORMAT && self.privacy.is_none()
+            });
+        let draft = JobDraft::from(self.clone());
+        match (is_plain && draft.clone().into_job().is_err(), prove_bound) {
+            (true, Some(true)) => self.spec.with_proved_bound(),
+            (true, _) => Ok(self.spec),
+            (false, _) => draft.resolve(Services { can_seal: true }).map(to_request),
         }
-        let NewerKeys { match_names, prove_bound, scaling, mut workload, .. } = self.newer;
-        let mut settings = JobSettings::from(self.spec);
-        if prove_bound == Some(true) {
-            settings.prove_bound()?;
-        }
-        if let Some(scaling) = scaling {
-            settings.declare_scaling(scaling)?;
-        }
-        if match_names == Some(true) {
-            workload = match (settings.keys.sum.take(), settings.keys.average.take(), workload) {
-                (Some(sum), None, None) => Some(ByName::new(sum).into()),
-                (None, Some(average), None) => Some(ByName::new(average).into()),
-                _ => {
-                    let why = "match_names requires either [sum] or [average]; remove it";
-                    return Err(Rejection::new(Code::BadManifest, why));
-                }
-            };
-        }
-        workload.map_or(Ok(()), |workload| settings.set_workload(workload))?;
-        Ok(settings)
     }
 
     /// As [`JobSpec::into_manifest`].
     ///
     /// # Errors
-    /// [`Code::BadManifest`] with the setting that is wrong.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) with the setting that is wrong.
     pub fn into_manifest(
         self,
         tenant: Name,
@@ -218,82 +246,136 @@ impl JobFile {
         authorities: Vec<AuthorityKey>,
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
-        self.into_settings(authorities.len() > 1)?.into_manifest(
-            tenant,
-            aggregator,
-            authorities,
-            salt,
-        )
+        let job = JobDraft::from(self).resolve(Services { can_seal: authorities.len() > 1 })?;
+        job.into_manifest(tenant, aggregator, authorities, salt)
     }
 
-    /// Puts the class to find last, as [`choose_positive`] decides, and returns it. `None` if the job has no two classes, or
+    /// Puts the class to find last, as [`choose_positive`](crate::learn::positive::choose_positive)
+    /// decides, and returns it. `None` if the job has no two classes, or
     /// those of a finished model, which keep their order.
     ///
     /// # Errors
-    /// [`Code::BadManifest`] when `positive` names none of two classes.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) when `positive` names none of two classes.
     pub fn settle_positive(&mut self) -> Result<Option<PositiveClass>, Rejection> {
-        let bad = |why: String| Rejection::new(Code::BadManifest, why);
-        let named = self.newer.positive.take();
-        match (self.classes_mut(), named) {
-            (Some(classes), named) => choose_positive(classes, named.as_deref(), &[])
-                .map_err(|error| bad(error.to_string())),
-            (None, None) => Ok(None),
-            (None, Some(_)) => {
-                Err(bad("positive is set, but this job has no classes to choose from; remove it"
-                    .to_owned()))
-            }
-        }
+        let mut draft = JobDraft::from(self.clone());
+        let positive = draft.settle_positive();
+        *self = draft.into();
+        positive
     }
 
-    /// The job with the last of two classes as `positive`, so that its file says which one it looks for.
+    /// The job with the last of two classes as `positive`, so that its file says which one it looks
+    /// for.
     #[must_use]
-    pub fn naming_positive(mut self) -> Self {
-        let classes = self.classes_mut().filter(|classes| classes.len() == 2);
-        self.newer.positive = classes.and_then(|classes| classes.last().cloned());
-        self
+    pub fn naming_positive(self) -> Self {
+        let mut draft = JobDraft::from(self);
+        let classes = draft.classes_mut().filter(|classes| classes.len() == 2);
+        draft.positive = classes.and_then(|classes| classes.last().cloned());
+        draft.into()
     }
 
-    /// The classes of the tables that the job is about, unless a finished model has set them.
-    fn classes_mut(&mut self) -> Option<&mut Vec<String>> {
-        let spec = &mut self.spec;
-        let tune = spec.tune.as_mut();
-        let (tune_train, tune_boost) =
-            tune.map_or((None, None), |tune| (tune.train.as_mut(), tune.boost.as_mut()));
-        let scored = spec.evaluate.as_mut().filter(|own| own.model.is_none());
-        let schemas = [
-            spec.train.as_mut().or(tune_train).map(|own| &mut own.schema),
-            spec.boost.as_mut().or(tune_boost).map(|own| &mut own.schema),
-            spec.tree.as_mut().map(|own| &mut own.schema),
-            spec.bayes.as_mut().map(|own| &mut own.schema),
-            scored.map(|own| &mut own.schema),
-        ];
-        let of_schema = schemas.into_iter().flatten().next().map(|schema| &mut schema.classes);
-        of_schema.or_else(|| match &mut spec.vertical.as_mut()?.target_kind {
-            TargetKind::Classes(classes) => Some(classes),
-            TargetKind::Real { .. } => None,
-        })
+    /// Returns the job with trees that keep their settings and are sealed if they can be.
+    pub(crate) fn preferring_sealed(mut self) -> Self {
+        if let Some(trees) = &mut self.spec.boost {
+            trees.edition = NO_EDITION;
+            self.newer.format = Some(CURRENT_FORMAT);
+            self.newer.omitted = OmittedKeys(vec!["edition"]);
+        }
+        self
     }
 }
 
-/// The text of a key in the tables within a table.
-fn text_within(table: &toml::Table, key: &str) -> Option<String> {
-    let mut inner = table.values().filter_map(toml::Value::as_table);
-    inner.find_map(|table| match table.get(key) {
-        Some(toml::Value::String(text)) => Some(text.clone()),
-        _ => text_within(table, key),
-    })
+/// The methods of 0.5.0 that a [`JobDraft`] replaces.
+#[doc(hidden)]
+impl JobFile {
+    pub fn omit_tree_keys(&mut self) {
+        self.newer.omitted = OmittedKeys(OPEN_KEYS.to_vec());
+    }
+
+    pub fn keep_tree_key(&mut self, key: &str) {
+        self.newer.omitted.0.retain(|omitted| *omitted != released_key(key));
+    }
+
+    #[must_use]
+    pub fn list_kept_tree_keys(&self) -> Vec<&'static str> {
+        OPEN_KEYS.into_iter().filter(|key| !self.newer.omitted.0.contains(key)).collect()
+    }
+
+    pub fn find_new_trees(&mut self) -> Option<&mut BoostSpec> {
+        let tuned = self.spec.tune.as_mut().and_then(|tune| tune.boost.as_mut());
+        self.spec.boost.as_mut().or(tuned)
+    }
+
+    #[must_use]
+    pub fn has_trees(&self) -> bool {
+        JobDraft::from(self.clone()).has_trees()
+    }
+
+    pub fn settle_sealing(&mut self, can_services_seal: bool) -> Result<Option<String>, Rejection> {
+        let services = Services { can_seal: can_services_seal };
+        let (spec, warning) = resolve_client_keys(self.clone().into(), services)?;
+        let newer = &mut self.newer;
+        (newer.format, newer.sealed, newer.monotone, newer.validation_date) =
+            (None, None, None, None);
+        newer.omitted = OmittedKeys::default();
+        newer.workload.take_if(|workload| !workload.table_key().is_some_and(is_newer_table));
+        self.spec = spec;
+        Ok(warning)
+    }
+}
+
+impl JobSpec {
+    /// The manifest of a new job of these authorities, in any order; `salt` is fresh randomness.
+    ///
+    /// # Errors
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) with the setting that is wrong.
+    pub fn into_manifest(
+        self,
+        tenant: Name,
+        aggregator: VerifyKey,
+        authorities: Vec<AuthorityKey>,
+        salt: [u8; 16],
+    ) -> Result<Manifest, Rejection> {
+        JobDraft::from(self).into_job()?.into_manifest(tenant, aggregator, authorities, salt)
+    }
+
+    /// Rejects a job whose schema names people or accounts, so that the schema need not be sent to
+    /// find out.
+    ///
+    /// # Errors
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest). [`JobSpec::into_manifest`] reports all other faults.
+    pub fn check_values(&self) -> Result<(), Rejection> {
+        JobDraft::from(self.clone()).into_job().map_or(Ok(()), |job| job.check_values())
+    }
+
+    /// Returns whether a client asks for the proof if the job's author has not set `prove_bound`.
+    #[must_use]
+    pub fn proves_bound_by_default(&self) -> bool {
+        defaults::proves_bound(&self.scheme, self.robust)
+    }
+
+    /// Returns a client's default of `prove_bound` for a job with these keys.
+    #[must_use]
+    pub fn choose_proof(scheme: Option<&str>, robust: Option<Robust>) -> bool {
+        defaults::proves_bound(scheme.unwrap_or(&defaults::scheme()), robust)
+    }
+
+    /// Returns the job with `prove_bound = true`: each party must prove that its vector is within
+    /// the job's bound.
+    ///
+    /// # Errors
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) if the scheme is not `pad`. [`JobSpec::into_manifest`] checks the other
+    /// requirements.
+    pub fn with_proved_bound(self) -> Result<Self, Rejection> {
+        let (scheme, _) = split_scheme(self.scheme);
+        check_scheme_proves(&scheme)?;
+        Ok(Self { scheme: join_scheme(scheme, true), ..self })
+    }
 }
 
 /// Reads all keys of a [`JobFile`]. The newer ones take effect.
 impl<'de> Deserialize<'de> for JobSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         JobFile::deserialize(deserializer)?.into_spec().map_err(D::Error::custom)
-    }
-}
-
-impl Serialize for JobSpec {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
     }
 }
 
@@ -313,13 +395,14 @@ impl Serialize for JobFile {
         }
         let (newer, mut spec, mut boost) = (&self.newer, Cow::Borrowed(&self.spec), None);
         // A key that is written would no longer take the default of sealed trees.
-        if self.is_undecided()
-            && !newer.omitted.is_empty()
-            && let Some(trees) = spec.to_mut().boost.take()
+        let draft = JobDraft::from(self.clone());
+        if draft.may_seal()
+            && !newer.omitted.0.is_empty()
+            && let Some((trees, draft)) = spec.to_mut().boost.take().zip(draft.boost)
         {
-            let omitted = newer.omitted.within(&trees);
+            let chosen = draft.list_chosen_keys();
             let mut table = toml::Table::try_from(trees).map_err(serde::ser::Error::custom)?;
-            table.retain(|key, _| !omitted.contains(key));
+            table.retain(|key, _| !OPEN_KEYS.contains(&key) || chosen.contains(&key));
             boost = Some(table);
         }
         FlatJobFile { newer, spec: &spec, workload: &newer.workload, boost }.serialize(serializer)
@@ -328,132 +411,7 @@ impl Serialize for JobFile {
 
 impl<'de> Deserialize<'de> for JobFile {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(FileVisitor)
-    }
-}
-
-struct FileVisitor;
-
-impl<'de> Visitor<'de> for FileVisitor {
-    type Value = JobFile;
-
-    fn expecting(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.write_str("the keys of a job")
-    }
-
-    fn visit_map<M: MapAccess<'de>>(self, map: M) -> Result<JobFile, M::Error> {
-        let mut newer = NewerKeys::default();
-        let mut boost = None;
-        let keys = NewerKeysFilter { map, newer: &mut newer, boost: &mut boost };
-        // Faults keep their lines, which `#[serde(flatten)]` would lose.
-        // The derived function of the type, which knows the first keys only.
-        let spec = JobSpec::deserialize(MapAccessDeserializer::new(keys))?;
-        Ok(JobFile { newer, spec: JobSpec { boost, ..spec } })
-    }
-}
-
-/// Keeps the newer keys of a job file, and passes the others on.
-struct NewerKeysFilter<'a, M> {
-    map: M,
-    newer: &'a mut NewerKeys,
-    boost: &'a mut Option<BoostSpec>,
-}
-
-impl<'de, M: MapAccess<'de>> MapAccess<'de> for NewerKeysFilter<'_, M> {
-    type Error = M::Error;
-
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, M::Error> {
-        let mut seed = Some(seed);
-        loop {
-            match self.map.next_key_seed(KeySeed(&mut seed))? {
-                None => return Ok(None),
-                Some(Key::Older(key)) => return Ok(Some(key)),
-                Some(Key::Format) => self.newer.format = self.map.next_value()?,
-                Some(Key::Sealed) => self.newer.sealed = self.map.next_value()?,
-                Some(Key::Boost) => {
-                    if let Some(WrittenTrees(trees, omitted)) = self.map.next_value()? {
-                        self.newer.omitted = omitted;
-                        if self.boost.replace(trees).is_some() {
-                            return Err(M::Error::duplicate_field("boost"));
-                        }
-                    }
-                }
-                Some(Key::Positive) => self.newer.positive = self.map.next_value()?,
-                Some(Key::ProveBound) => self.newer.prove_bound = self.map.next_value()?,
-                Some(Key::MatchNames) => self.newer.match_names = self.map.next_value()?,
-                Some(Key::Scaling) => self.newer.scaling = self.map.next_value()?,
-                Some(Key::Monotone) => self.newer.monotone = self.map.next_value()?,
-                Some(Key::ValidationDate) => self.newer.validation_date = self.map.next_value()?,
-                Some(Key::Table(table)) => {
-                    if self.newer.workload.replace(self.map.next_value_seed(table)?).is_some() {
-                        return Err(M::Error::custom(one_workload_required()));
-                    }
-                }
-            }
-        }
-    }
-
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, M::Error> {
-        self.map.next_value_seed(seed)
-    }
-}
-
-/// A key of a job file.
-enum Key<K> {
-    Format,
-    Sealed,
-    Boost,
-    Positive,
-    ProveBound,
-    MatchNames,
-    Scaling,
-    Monotone,
-    ValidationDate,
-    /// A workload table that has no field in [`JobSpec`].
-    Table(&'static WorkloadTable),
-    /// A field of [`JobSpec`].
-    Older(K),
-}
-
-struct KeySeed<'a, K>(&'a mut Option<K>);
-
-impl<'de, K: DeserializeSeed<'de>> DeserializeSeed<'de> for KeySeed<'_, K> {
-    type Value = Key<K::Value>;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
-        let key = String::deserialize(deserializer)?;
-        match key.as_str() {
-            "format" => return Ok(Key::Format),
-            "sealed" => return Ok(Key::Sealed),
-            "boost" => return Ok(Key::Boost),
-            "positive" => return Ok(Key::Positive),
-            "prove_bound" => return Ok(Key::ProveBound),
-            "match_names" => return Ok(Key::MatchNames),
-            "scaling" => return Ok(Key::Scaling),
-            "monotone" => return Ok(Key::Monotone),
-            "validation_date" => return Ok(Key::ValidationDate),
-            _ => {}
-        }
-        if let Some(table) = newer_tables().find(|table| table.key == key) {
-            return Ok(Key::Table(table));
-        }
-        let field = released_key(&key);
-        if !SPEC_FIELDS.iter().any(|known| known == field) {
-            let known = SPEC_FIELDS.iter().map(|field| standard_key(field));
-            let known = known
-                .chain(["format", "sealed", "positive", "prove_bound", "match_names", "scaling"])
-                .chain(["monotone", "validation_date"])
-                .chain(newer_tables().map(|table| table.key));
-            let known = known.collect::<Vec<_>>().join("`, `");
-            return Err(D::Error::custom(format!(
-                "unknown field `{key}`, expected one of `{known}`"
-            )));
-        }
-        let seed = self.0.take().ok_or_else(|| D::Error::custom("a key was read twice"))?;
-        seed.deserialize(field.into_deserializer()).map(Key::Older)
+        JobDraft::deserialize(deserializer).map(Self::from)
     }
 }
 
@@ -479,7 +437,7 @@ impl PartialSchema for JobFile {
             (&mut schema, NewerKeys::schema())
         {
             all.properties.extend(newer.properties);
-            for table in newer_tables() {
+            for table in WORKLOAD_TABLES.iter().filter(|table| is_newer_table(table.key)) {
                 let name = (table.add_schemas)(&mut Vec::new());
                 all.properties.insert(table.key.to_owned(), Ref::from_schema_name(name).into());
             }

@@ -6,7 +6,7 @@ use std::path::Path;
 use quorate_protocols::workload::{WORKLOAD_TABLES, WorkloadTable};
 use serde_json::{Value, json};
 
-use super::keys::{released_key, standard_key};
+use super::renamed_keys::{released_key, standard_key};
 use super::{JobFile, JobFileKey, KeyCatalog, RENAMED_KEYS, job_examples};
 use crate::schema_file::PartySchema;
 

@@ -2,27 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::workload::{ColumnScaling, RobustSpec, ScaledSpec, Workload};
 
-use super::settings::JobSettings;
+use super::resolved::{Job, reject};
 
-impl JobSettings {
+impl Job {
     /// Moves `[train]` and `robust` into a workload that also holds the scaling.
     pub(super) fn declare_scaling(
         &mut self,
         scaling: BTreeMap<String, ColumnScaling>,
     ) -> Result<(), Rejection> {
-        let keys = &mut self.keys;
-        let keys = (keys.train.take(), keys.robust.take(), keys.held_out, keys.fair.is_some());
-        let (Some(train), Some(robust), None, false) = keys else {
-            let why = "scaling requires [train] and robust, without validation_fraction and fair; change these keys, or remove scaling";
-            return Err(Rejection::new(Code::BadManifest, why));
+        let keys = &mut self.general;
+        let (Workload::Train(train), Some(robust), None, None) =
+            (&self.workload, keys.robust.take(), keys.held_out, &keys.fair)
+        else {
+            return Err(reject(
+                "scaling requires [train] and robust, without validation_fraction and fair; change \
+                 these keys, or remove scaling",
+            ));
         };
-        self.set_workload(Workload::Scaled(ScaledSpec {
-            workload: RobustSpec { train, robust },
-            scaling,
-        }))
+        let workload = RobustSpec { train: train.clone(), robust };
+        self.workload = ScaledSpec { workload, scaling }.into();
+        Ok(())
     }
 }
 

@@ -1,27 +1,23 @@
 //! Job files.
 
-use std::sync::LazyLock;
-
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use quorate_protocols::wire;
 use quorate_protocols::workload::{
     AuditSpec, AverageSpec, BayesTable, BoostSpec, EvaluateSpec, EvaluatedSpec, FairSpec, Fairness,
     PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec, TrainSpec, TreeTable, TuneSpec,
-    VerticalSpec, WORKLOAD_TABLES, Workload, WorkloadTable,
+    VerticalSpec, Workload,
 };
-use serde::{Deserialize, Serialize};
-use utoipa::openapi::{RefOr, Schema};
-use utoipa::{PartialSchema as _, ToSchema};
+use serde::Serialize;
+use utoipa::ToSchema;
 
-use super::{PrivacyTable, ThresholdTable, defaults};
+use super::defaults;
+use super::tables::{PrivacyTable, ThresholdTable};
+use crate::legacy::carried::pack_workload;
 
 /// A job as its author writes it, in TOML or JSON. It has exactly one workload table.
 ///
 /// The fields keep their released names, which are also the keys in serialized JSON. A job file can use the standard
 /// names in [`RENAMED_KEYS`](super::RENAMED_KEYS) instead.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, remote = "Self")]
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct JobSpec {
     /// Title that people see. Limits: at most 200 bytes, no control characters.
     pub title: String,
@@ -157,48 +153,57 @@ impl JobSpec {
         if workload.is_newton() || workload.is_of_all() {
             spec.quorum = parties;
         }
-        match workload {
-            Workload::Sum { dim, rounds, max_abs } => {
-                spec.sum = Some(SumSpec { dim, rounds, max_abs });
-            }
-            Workload::Train(train) => spec.train = Some(train),
+        let workload = match workload {
             Workload::Evaluated(EvaluatedSpec { train, held_out_permille }) => {
                 spec.held_out = Some(f64::from(held_out_permille) / 1000.0);
-                spec.train = Some(train);
+                train.into()
             }
             Workload::Fair(FairSpec { train, fair }) => {
-                (spec.train, spec.fair) = (Some(train), Some(fair));
+                spec.fair = Some(fair);
+                train.into()
             }
             Workload::Robust(RobustSpec { train, robust }) => {
-                (spec.train, spec.robust) = (Some(train), Some(robust));
+                spec.robust = Some(robust);
+                train.into()
             }
-            Workload::Tree(tree) => spec.tree = Some(tree.into()),
-            Workload::Bayes(bayes) => spec.bayes = Some(bayes.into()),
-            Workload::Stats(stats) => spec.stats = Some(stats),
-            Workload::Boost(boost) => {
-                let share = f64::from(boost.held_out_permille) / 1000.0;
-                spec.held_out = Some(share).filter(|share| *share > 0.0);
-                spec.boost = Some(boost);
+            other => other,
+        };
+        match &workload {
+            Workload::Boost(trees) if trees.held_out_permille > 0 => {
+                spec.held_out = Some(f64::from(trees.held_out_permille) / 1000.0);
             }
-            Workload::Tune(tune) => spec.tune = Some(tune),
-            Workload::Evaluate(evaluate) => spec.evaluate = Some(evaluate),
-            Workload::Audit(audit) => spec.audit = Some(audit),
-            Workload::Vertical(vertical) => spec.vertical = Some(vertical),
-            Workload::Payments(payments) => {
-                (spec.scheme, spec.ring) = ("elgamal".to_owned(), 32);
-                spec.payments = Some(payments);
-            }
-            Workload::Average(average) => {
-                // A party that is away for a day is waited for.
-                (spec.collect_seconds, spec.average) = (86_400.0, Some(average));
-            }
-            other => spec.next = Some(packed(&other)),
+            Workload::Payments(_) => (spec.scheme, spec.ring) = ("elgamal".to_owned(), 32),
+            // A round waits a day for a party that is away.
+            Workload::Average(_) => spec.collect_seconds = 86_400.0,
+            _ => {}
         }
-        spec
+        spec.with_table(workload)
+    }
+
+    /// Returns the job with a workload in its table, or in `next` if it has none here.
+    pub(crate) fn with_table(mut self, workload: Workload) -> Self {
+        match workload {
+            Workload::Sum { dim, rounds, max_abs } => {
+                self.sum = Some(SumSpec { dim, rounds, max_abs })
+            }
+            Workload::Train(train) => self.train = Some(train),
+            Workload::Tree(tree) => self.tree = Some(tree.into()),
+            Workload::Bayes(bayes) => self.bayes = Some(bayes.into()),
+            Workload::Vertical(vertical) => self.vertical = Some(vertical),
+            Workload::Payments(payments) => self.payments = Some(payments),
+            Workload::Average(average) => self.average = Some(average),
+            Workload::Stats(stats) => self.stats = Some(stats),
+            Workload::Boost(boost) => self.boost = Some(boost),
+            Workload::Tune(tune) => self.tune = Some(tune),
+            Workload::Evaluate(evaluate) => self.evaluate = Some(evaluate),
+            Workload::Audit(audit) => self.audit = Some(audit),
+            other => self.next = Some(pack_workload(&other)),
+        }
+        self
     }
 
     /// Defaults, a floor of two, and no workload.
-    fn bare(title: &str, parties: u32) -> Self {
+    pub(crate) fn bare(title: &str, parties: u32) -> Self {
         Self {
             title: title.to_owned(),
             scheme: defaults::scheme(),
@@ -234,30 +239,4 @@ impl JobSpec {
             next: None,
         }
     }
-}
-
-/// Names of the fields of [`JobSpec`].
-pub(super) static SPEC_FIELDS: LazyLock<Vec<String>> = LazyLock::new(|| match JobSpec::schema() {
-    RefOr::T(Schema::Object(spec)) => spec.properties.into_keys().collect(),
-    _ => Vec::new(),
-});
-
-/// Returns the workload tables that have no field in [`JobSpec`]. A [`JobSpec`] carries such a workload in `next`.
-pub(super) fn newer_tables() -> impl Iterator<Item = &'static WorkloadTable> {
-    WORKLOAD_TABLES.iter().filter(|table| !SPEC_FIELDS.iter().any(|field| field == table.key))
-}
-
-pub(super) fn has_newer_table(workload: &Workload) -> bool {
-    newer_tables().any(|table| workload.table_key() == Some(table.key))
-}
-
-/// Returns the message for a job with no workload or with several.
-pub(super) fn one_workload_required() -> String {
-    let keys: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
-    format!("a job must have exactly one of [{}]", keys.join("], ["))
-}
-
-/// Returns a workload in packed form, for `next`.
-pub(super) fn packed(workload: &Workload) -> String {
-    URL_SAFE_NO_PAD.encode(wire::encode(workload))
 }

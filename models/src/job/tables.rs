@@ -3,14 +3,13 @@
 use quorate_crypto::threshold::MAX_HOLDERS;
 use quorate_protocols::internal::delta;
 use quorate_protocols::job::ThresholdSpec;
+use quorate_protocols::json::Hex32;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-
-use super::Hex32;
 
 /// Table `[privacy]` of a [`JobSpec`](super::JobSpec): differential privacy of all sums of the job.
 ///

@@ -8,9 +8,10 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use quorate_client::api::{
-    CreateQuery, EarlierModel, Hex32, JobCreated, JobFile, JobOutcome, JobStatus, JobsQuery,
-    TokenRole, from_json, listed,
+    CreateQuery, EarlierModel, Hex32, JobCreated, JobOutcome, JobStatus, JobsQuery, TokenRole,
+    from_json, listed,
 };
+use quorate_client::internal::{JobDraft, Services};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -40,22 +41,23 @@ pub(crate) async fn create(
     body: Bytes,
 ) -> Answer<(StatusCode, Json<JobCreated>)> {
     let earlier = earlier_job.zip(earlier_model).map(|(job, model)| EarlierModel { job, model });
-    let job = made(&aggregator, (&principal, &asker), from_json(&body)?, earlier).await?;
+    let job = create_job(&aggregator, &principal, &asker, from_json(&body)?, earlier).await?;
     Ok((StatusCode::CREATED, Json(JobCreated { job: job.into() })))
 }
 
 /// Makes a job and begins it. Its creator may name the `earlier` model that its training continues from.
-pub(super) async fn made(
+pub(super) async fn create_job(
     aggregator: &Aggregator,
-    (principal, asker): (&Principal, &Asker),
-    mut job: JobFile,
+    principal: &Principal,
+    asker: &Asker,
+    draft: JobDraft,
     earlier: Option<EarlierModel>,
 ) -> Answer<Hash> {
     let mut salt = [0; 16];
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
     let authorities = aggregator.authorities.all()?.iter().map(|known| known.info.key()).collect();
-    job.settle_sealing(aggregator.authorities.can_seal())?;
+    let job = draft.resolve(Services { can_seal: aggregator.authorities.can_seal() })?;
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;
     let (job, kind) = (manifest.hash(), MachineKind::for_manifest(&manifest));

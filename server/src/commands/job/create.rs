@@ -7,9 +7,10 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use futures_util::future::join_all;
 use quorate_client::api::{
-    AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobFile, JobOutcome, JobSpec, JobStatus,
-    ListedAuthority, ServiceFeatures,
+    AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobOutcome, JobStatus, ListedAuthority,
+    ServiceFeatures,
 };
+use quorate_client::internal::{Job, JobDraft, Services, to_request};
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
@@ -19,7 +20,7 @@ use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::policy::Charge;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::WORKLOAD_TABLES;
+use quorate_protocols::workload::{WORKLOAD_TABLES, Workload};
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::service;
@@ -155,13 +156,12 @@ struct JobKeyArgs {
 }
 
 impl JobKeyArgs {
-    fn apply(&self, job: &mut JobFile) {
-        job.newer.prove_bound = self.prove_bound.or(job.newer.prove_bound);
-        let spec = &mut job.spec;
-        spec.collect_seconds = self.round_timeout_seconds.unwrap_or(spec.collect_seconds);
-        spec.grace_seconds = self.straggler_grace_seconds.unwrap_or(spec.grace_seconds);
-        spec.suite = self.pad_cipher.as_ref().unwrap_or(&spec.suite).clone();
-        spec.ring = self.modulus_bits.unwrap_or(spec.ring);
+    fn apply(&self, draft: &mut JobDraft) {
+        draft.prove_bound = self.prove_bound.or(draft.prove_bound);
+        draft.collect_seconds = self.round_timeout_seconds.unwrap_or(draft.collect_seconds);
+        draft.grace_seconds = self.straggler_grace_seconds.unwrap_or(draft.grace_seconds);
+        draft.suite = self.pad_cipher.as_ref().unwrap_or(&draft.suite).clone();
+        draft.ring = self.modulus_bits.unwrap_or(draft.ring);
     }
 }
 
@@ -179,22 +179,18 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
         args.settings.warn_of_training_flags(args.from.is_some());
     }
     let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
-    let mut job = match (&args.file, &args.train, &earlier) {
+    let mut draft = match (&args.file, &args.train, &earlier) {
         (Some(file), ..) => {
             let text = read_text(file)
                 .with_context(|| format!("cannot read the job file {}", file.display()))?;
-            let mut job = JobFile::read(&text)
+            let mut draft = JobDraft::read(&text)
                 .with_context(|| format!("{} is not a valid job file", file.display()))?;
-            if let Some(positive) = job.settle_positive()? {
+            if let Some(positive) = draft.settle_positive()? {
                 eprintln!("note: {positive}");
             }
-            job
+            draft
         }
-        (None, Some(schema), _) => {
-            let mut job = from_schema::training(schema, &args.settings)?;
-            job.newer.prove_bound = Some(job.proves_bound_by_default());
-            job
-        }
+        (None, Some(schema), _) => from_schema::training(schema, &args.settings)?,
         (None, None, Some(model)) => {
             if model.workload.is_robust() {
                 eprintln!(
@@ -204,7 +200,7 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
             }
             from_schema::next(model, &args.settings)?.into()
         }
-        (None, None, None) => JobFile::from(match (&args.stats, args.evaluate.as_slice()) {
+        (None, None, None) => JobDraft::from(match (&args.stats, args.evaluate.as_slice()) {
             (Some(schema), _) => from_schema::statistics(schema, &args.by, &args.settings)?,
             (None, [file]) => {
                 let apart = GroupingRule { by: args.by.clone(), groups: args.group.clone() };
@@ -240,21 +236,20 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
             )?,
         }),
     };
-    args.keys.apply(&mut job);
-    if args.train.is_none() {
-        args.settings.training.set_tree_keys(&mut job)?;
-    }
+    args.keys.apply(&mut draft);
+    args.settings.training.set_tree_keys(&mut draft)?;
     // Without an answer the creation fails, because a guess could turn sealed trees into exact ones.
     let can_seal =
-        job.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
-    let is_current = job.newer.format == Some(2);
-    let exact_note = job.settle_sealing(can_seal)?;
-    if let (Some(_), None, Some(trees)) =
-        (&args.train, args.settings.training.max_rows, &job.spec.boost)
+        draft.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
+    let is_current = draft.has_current_format();
+    let job = draft.resolve(Services { can_seal })?;
+    if let (Some(_), None, Workload::Boost(trees)) =
+        (&args.train, args.settings.training.max_rows, job.workload())
     {
-        from_schema::note_row_limit(trees.max_rows, job.spec.max_parties);
+        from_schema::note_row_limit(trees.max_rows, job.max_parties());
     }
-    submit(client, json, job.into_spec()?, earlier.as_ref(), is_current).await?;
+    let exact_note = job.warn_of_exact_trees();
+    submit(client, json, job, earlier.as_ref(), is_current).await?;
     exact_note.iter().for_each(|note| eprintln!("note: {note}"));
     Ok(())
 }
@@ -264,14 +259,14 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
 pub(in crate::commands) async fn submit(
     client: &Service,
     json: bool,
-    spec: JobSpec,
+    job: Job,
     earlier: Option<&ModelFile>,
     limits_labels: bool,
 ) -> anyhow::Result<Hex32> {
     // Before the schema leaves this machine.
-    spec.check_values()?;
-    let body = serde_json::to_vec(&spec)?;
-    preflight(client, spec, limits_labels).await?;
+    job.check_values()?;
+    let body = serde_json::to_vec(&to_request(job.clone()))?;
+    preflight(client, job, limits_labels).await?;
     let path = earlier.map_or_else(
         || "/v1/jobs".to_owned(),
         |model| format!("/v1/jobs?earlier_job={}&earlier_model={}", model.job, model.hash()),
@@ -290,7 +285,7 @@ pub(in crate::commands) async fn submit(
 ///
 /// # Errors
 /// When the budget of the job's data has no room for a single round.
-async fn preflight(client: &Service, spec: JobSpec, limits_labels: bool) -> anyhow::Result<()> {
+async fn preflight(client: &Service, job: Job, limits_labels: bool) -> anyhow::Result<()> {
     let sent = now_ms();
     // Whatever fails here, the creation itself says better.
     let Ok(info) = client.json::<AggregatorInfo>("/v1/aggregator").await else {
@@ -304,7 +299,7 @@ async fn preflight(client: &Service, spec: JobSpec, limits_labels: bool) -> anyh
         exchange: listed.exchange.into(),
     };
     let keys = info.authorities.iter().map(key).collect();
-    let Ok(manifest) = spec.into_manifest(info.tenant, info.verify.into(), keys, [0; 16]) else {
+    let Ok(manifest) = job.into_manifest(info.tenant, info.verify.into(), keys, [0; 16]) else {
         return Ok(());
     };
     let warnings = [manifest.warn_of_unproved_bound(), manifest.warn_of_undeclared_scaling()];

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use quorate_client::api::{JobFile, JobSpec};
+use quorate_client::api::JobSpec;
+use quorate_client::internal::JobDraft;
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::boost::with_real_target;
 use quorate_client::learn::continued::continued;
@@ -168,7 +169,7 @@ pub(super) fn note_row_limit(rows: u64, parties: u32) {
 ///
 /// # Errors
 /// When the file is no schema or has no target.
-pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobFile> {
+pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobDraft> {
     let schema = with_target(file)?;
     let (request, title) = (settings.wish()?, settings.title(&schema.target));
     let model = settings.trained();
@@ -176,17 +177,11 @@ pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobFi
     let workload = (usual.workload)(schema, &request);
     let workload = with_real_target(workload, SchemaDocument::read(file)?.real_target())?;
     let workload = settings.limit_rows(workload, request.parties)?;
-    let mut job = JobFile::from(settings.job(&title, request.parties, workload));
-    job.newer.format = Some(2);
-    job.omit_tree_keys();
-    if settings.training.rounds.is_some() {
-        job.keep_tree_key("trees");
-    }
-    if settings.training.max_rows.is_some() {
-        job.keep_tree_key("max_rows");
-    }
-    settings.training.set_tree_keys(&mut job)?;
-    Ok(job)
+    let TrainingFlags { rounds, max_rows, .. } = settings.training;
+    let chosen: Vec<_> =
+        [rounds.map(|_| "trees"), max_rows.map(|_| "max_rows")].into_iter().flatten().collect();
+    let draft = JobDraft::from(settings.job(&title, request.parties, workload));
+    Ok(draft.with_current_defaults(&chosen))
 }
 
 /// The schema in a file, with a note about the class that the job looks for.

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use quorate_client::api::JobFile;
+use quorate_client::internal::JobDraft;
 use quorate_client::learn::learner::{JobPreset, USUAL};
 use quorate_protocols::workload::MIN_TABLE_ROWS;
 
@@ -77,31 +77,30 @@ impl TrainingFlags {
     ///
     /// # Errors
     /// If such a flag is given, but the job trains no new boosted trees.
-    pub(in crate::commands) fn set_tree_keys(&self, job: &mut JobFile) -> anyhow::Result<()> {
+    pub(in crate::commands) fn set_tree_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
         let needs_trees = |flag: &str| {
             let flag = flag.replace('_', "-");
             format!("--{flag} requires new boosted trees; use --train with --model boost")
         };
         if self.exact {
-            job.newer.sealed = Some(false);
+            draft.sealed = Some(false);
         }
         macro_rules! set {
             ($($flag:ident => $field:ident),*) => {$(
                 if let Some(value) = self.$flag {
-                    job.find_new_trees().with_context(|| needs_trees(stringify!($flag)))?.$field = value;
-                    job.keep_tree_key(stringify!($field));
+                    draft.trees_mut().with_context(|| needs_trees(stringify!($flag)))?.$field = Some(value);
                 }
             )*};
         }
         set!(patience => patience, depth => depth, learning_rate => learning_rate, l2 => l2);
         set!(gamma => gamma, subsample => row_share, colsample => column_share);
         if !self.monotone.is_empty() {
-            job.find_new_trees().with_context(|| needs_trees("monotone"))?;
-            job.newer.monotone.get_or_insert_default().extend(self.monotone.iter().cloned());
+            draft.trees_mut().with_context(|| needs_trees("monotone"))?;
+            draft.monotone.get_or_insert_default().extend(self.monotone.iter().cloned());
         }
         if self.validation_date.is_some() {
-            job.find_new_trees().with_context(|| needs_trees("validation_date"))?;
-            job.newer.validation_date.clone_from(&self.validation_date);
+            draft.trees_mut().with_context(|| needs_trees("validation_date"))?;
+            draft.validation_date.clone_from(&self.validation_date);
         }
         Ok(())
     }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 use clap::Args;
+use quorate_client::internal::{JobDraft, Services};
 use quorate_service::commands::client::address;
 use quorate_service::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
 use quorate_service::commands::process::NeedsReview;
@@ -41,7 +42,8 @@ pub(super) async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
     let settings = JobFlags::of_parties(args.parties, args.title.clone());
     let spec = comparison([&args.old, &args.new], &settings)?;
-    let job = submit(&client, args.json, spec, None, false).await?;
+    let job = JobDraft::from(spec).resolve(Services { can_seal: false })?;
+    let job = submit(&client, args.json, job, None, false).await?;
     eprintln!(
         "Each party takes part with its new rows (`quorate party`). Then `quorate job result {}` shows which \
          model is better.",
