@@ -100,7 +100,7 @@ test-all: test test-rest test-python checks tfhe
 	@$(STEP) --report
 
 test-rest: setup-dev
-	@$(STEP) "other programs and long sweeps" $(TEST) --lib --test commands --test protocols -- $(SECOND_TIER)
+	@$(STEP) "other programs and long sweeps" $(TEST) --lib --test commands --test protocols --test compatibility -- $(SECOND_TIER)
 	@$(STEP) "deployments and opendp" $(TEST) --test deployment --test opendp -- --skip replicas::
 # These move long vectors and hardly wait: more of them than cores would look like jobs that hang.
 	@$(STEP) "several aggregators" $(TEST) --test deployment -- replicas:: --test-threads $(CORES)

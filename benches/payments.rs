@@ -15,7 +15,7 @@ use quorate_protocols::pv4fad::messages::RelayedMessage;
 use quorate_protocols::pv4fad::network::{PaymentQuery, VersionPhase};
 use quorate_protocols::pv4fad::{MAX_QUERIED, PART_ROWS, PaymentsTerms, QueryLimits};
 use quorate_protocols::wire::Name;
-use quorate_tests::payments::{Sim, identity, terms, with};
+use quorate_simulation::payments::{Sim, identity, terms, with};
 use rustix::time::{ClockId, clock_gettime};
 use zeroize::Zeroizing;
 

@@ -18,7 +18,7 @@ use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::round::totals::TAGS_FIRST;
 use quorate_protocols::wire::{Signed, decode, decode_first, encode};
 use quorate_protocols::workload::{BoostSpec, Workload};
-use quorate_tests::sim::lab::bulk;
+use quorate_simulation::sim::lab::bulk;
 
 use crate::endings::{ended, tables, training};
 use crate::harness::{

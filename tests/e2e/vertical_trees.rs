@@ -13,7 +13,7 @@ use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{LabelPrivacy, VerticalTrees, Workload};
-use quorate_tests::vertical::trees::TreePlan;
+use quorate_simulation::vertical::trees::TreePlan;
 use tokio::task::JoinHandle;
 
 use crate::at_rest::list_remains;

@@ -38,8 +38,11 @@ const OUTSIDE_AUTHORITY: [&str; 8] = [
 /// The crate whose library tests may use.
 const SERVERS: &str = "quorate-tests";
 
+/// The simulators, which tests may use too.
+const SIMULATORS: &str = "quorate-simulation";
+
 /// The crates that have no network, database or executor.
-const PURE: [&str; 3] = ["quorate-crypto", "quorate-protocols", "quorate-models"];
+const PURE: [&str; 4] = ["quorate-crypto", "quorate-protocols", "quorate-models", SIMULATORS];
 
 /// Crates whose presence would make a pure crate impure.
 const IMPURE: [&str; 5] = ["tokio", "axum", "reqwest", "sqlx", "object_store"];
@@ -113,9 +116,9 @@ fn wrong_direction(graph: &BTreeMap<&str, Package<'_>>, package: &Package<'_>) -
     package
         .dependencies
         .iter()
-        // The servers that tests of all layers start.
+        // What the tests of all layers may use.
         .filter_map(|(id, ordinary)| Some((graph.get(id)?, *ordinary)))
-        .filter(|(used, ordinary)| *ordinary || used.name != SERVERS)
+        .filter(|(used, ordinary)| *ordinary || ![SERVERS, SIMULATORS].contains(&used.name))
         .map(|(used, _)| used)
         .filter(|used| used.member && used.name != package.name)
         .filter(|used| match (place(package.name), place(used.name)) {

@@ -1,7 +1,7 @@
 //! Decoded messages and stored states are handed to live machines of all three roles.
 #![no_main]
 use libfuzzer_sys::fuzz_target;
-use quorate_tests::sim::fuzz;
+use quorate_simulation::sim::fuzz;
 
 fuzz_target!(|data: &[u8]| {
     let Some((kind, rest)) = data.split_first() else {

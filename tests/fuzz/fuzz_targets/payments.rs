@@ -1,7 +1,7 @@
 //! Messages, letters and stored states of payments jobs at live machines of all roles.
 #![no_main]
 use libfuzzer_sys::fuzz_target;
-use quorate_tests::payments::fuzz;
+use quorate_simulation::payments::fuzz;
 
 fuzz_target!(|data: &[u8]| {
     let Some((kind, rest)) = data.split_first() else {

@@ -2,4 +2,4 @@
 #![no_main]
 use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|data: &[u8]| quorate_tests::sim::sealed::read_bytes(data));
+fuzz_target!(|data: &[u8]| quorate_simulation::sim::sealed::read_bytes(data));

@@ -2,7 +2,7 @@
 #![no_main]
 use libfuzzer_sys::fuzz_target;
 use quorate_crypto::psi::TagList;
-use quorate_tests::vertical::fuzz;
+use quorate_simulation::vertical::fuzz;
 
 fuzz_target!(|data: &[u8]| {
     let Some((kind, rest)) = data.split_first() else {
@@ -17,7 +17,7 @@ fuzz_target!(|data: &[u8]| {
         }
         2 => fuzz::fuzz_view(rest),
         3 => fuzz::fuzz_state(rest),
-        _ if *kind == 9 => quorate_tests::vertical::trees::attacks::fuzz_leaves(rest),
+        _ if *kind == 9 => quorate_simulation::vertical::trees::attacks::fuzz_leaves(rest),
         _ => {
             let _ = TagList::decode(rest, u32::from(*kind));
         }

@@ -20,9 +20,9 @@ use quorate_protocols::round::messages::{
 };
 use quorate_protocols::round::party::{PartyJob, PartyWork, RoundPartyEvent};
 use quorate_protocols::wire::{Signed, decode, encode};
-use quorate_tests::sim::lab::{LabSize, SumKind, bulk, context, stream};
-use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::{HonestSide, Submission, indicator};
+use quorate_simulation::sim::lab::{LabSize, SumKind, bulk, context, stream};
+use quorate_simulation::sim::scenario::size;
+use quorate_simulation::sim::stage::{HonestSide, Submission, indicator};
 use stateright::{Checker as _, Model as _, Property};
 
 /// Roles are numbered with the parties first.

@@ -7,10 +7,10 @@ use quorate_protocols::pv4fad::forest::{BITS, LABELS, Prior, Severity};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 
-use quorate_client::payments::bank::AccountFinding;
-use quorate_client::payments::features::{FeatureMatrix, fixed};
-use quorate_client::payments::generate::PaymentsSpec;
-use quorate_client::payments::twin::{
+use quorate_models::payments::bank::AccountFinding;
+use quorate_models::payments::features::{FeatureMatrix, fixed};
+use quorate_models::payments::generate::PaymentsSpec;
+use quorate_models::payments::twin::{
     BankSide, DEPTH, MOST_ROWS, PlainCounts, Sample, TREES, forest_spec, sigma,
 };
 
@@ -188,7 +188,7 @@ fn closed_tables_cost_little_beside_what_banks_add() {
 #[test]
 fn a_bank_without_book_knows_nothing() {
     let spec = PaymentsSpec { rows: 300, banks: 3, seed: 3, anomaly_rate: 0.01 };
-    let payments = quorate_client::payments::generate::SyntheticPayments::new(spec).unwrap();
+    let payments = quorate_models::payments::generate::SyntheticPayments::new(spec).unwrap();
     let rows: Vec<_> = payments.days().flatten().map(|(payment, _)| payment).collect();
     let sample = Sample::new(&rows, &std::collections::HashMap::new());
     assert!(sample.sides.iter().flatten().all(|side| side.finding == AccountFinding::Unknown));

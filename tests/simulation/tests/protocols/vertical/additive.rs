@@ -1,10 +1,10 @@
 //! The linear model on binned columns, and the selection of features after a pre-training.
 
-use quorate_client::vertical::fit::held_out;
-use quorate_client::vertical::plaintext_reference::JoinedRows;
+use quorate_models::vertical::fit::held_out;
+use quorate_models::vertical::plaintext_reference::JoinedRows;
 use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 use quorate_protocols::workload::{AdditiveModel, VerticalModel, VerticalSpec, Workload};
-use quorate_tests::vertical::trees::TreePlan;
+use quorate_simulation::vertical::trees::TreePlan;
 
 use super::{NOISE, read, spec};
 

@@ -1,7 +1,5 @@
 //! The wire format, and what hostile bytes may do to it: nothing.
 
-mod final_model;
-mod log_vectors;
 mod sealed_records;
 mod transcript;
 
@@ -16,12 +14,12 @@ use quorate_protocols::workload::{
     EvaluateSpec, EvaluatedSpec, FairBy, FairSpec, Fairness, FullAuditSpec, ModelSpec, ModelState,
     Packed, Robust, RobustSpec, Schema, StatsSpec, TrainSpec, TreeSpec, Workload,
 };
-use quorate_tests::payments::fuzz as payments;
-use quorate_tests::sim::fuzz;
-use quorate_tests::vertical::fuzz as vertical;
+use quorate_simulation::payments::fuzz as payments;
+use quorate_simulation::sim::fuzz;
+use quorate_simulation::vertical::fuzz as vertical;
 
 /// One line per message: its name and its bytes in hex.
-const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/vectors/wire.txt");
+const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../vectors/wire.txt");
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -156,7 +154,7 @@ fn samples_read_back() {
 #[test]
 #[ignore = "writes files: CONTRIBUTING.md says when"]
 fn seeds_of_the_fuzzers() -> std::io::Result<()> {
-    let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus");
+    let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus");
     let write = |target: &str, kind: &[u8], bytes: &[u8]| {
         let input = [kind, bytes].concat();
         std::fs::create_dir_all(corpus.join(target))?;

@@ -10,9 +10,9 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::RoundOpen;
 use quorate_protocols::wire::Signed;
-use quorate_tests::sim::lab::{Lab, SumKind};
-use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::{HonestSide, Submission};
+use quorate_simulation::sim::lab::{Lab, SumKind};
+use quorate_simulation::sim::scenario::size;
+use quorate_simulation::sim::stage::{HonestSide, Submission};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 

@@ -8,7 +8,7 @@ use std::panic::catch_unwind;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorate_protocols::checks::{Check, disable};
-use quorate_tests::sim::{bound, masked, scenario, sealed, sweep, totals};
+use quorate_simulation::sim::{bound, masked, scenario, sealed, sweep, totals};
 
 use model::{Bound, Invariant, search};
 
@@ -28,7 +28,8 @@ fn take_switch() -> MutexGuard<'static, ()> {
 fn search_real_machines(bound: Bound, opened_sets: usize) {
     let _switch = take_switch();
     let visited = search(bound, &INVARIANTS).unwrap();
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/spec/pad.md"));
+    let page =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/spec/pad.md"));
     let is_stated = page.unwrap().replace(',', "").contains(&format!("| {} |", visited.states));
     assert_eq!((is_stated, visited.opened_sets), (true, opened_sets), "{visited:?}");
 }
@@ -90,7 +91,7 @@ fn no_check_can_be_removed_unnoticed() {
         assert_eq!(attack(), Ok(()), "{check:?}: the check did not come back");
     }
     assert!(survivors.is_empty(), "nothing notices the loss of {survivors:?}");
-    for (check, attack) in quorate_tests::vertical::trees::attacks::ATTACKS {
+    for (check, attack) in quorate_simulation::vertical::trees::attacks::ATTACKS {
         disable(Some(check));
         let seen = attack();
         disable(None);

@@ -10,7 +10,7 @@ use quorate_crypto::fe::rlwe::Rlwe;
 use quorate_crypto::masking::SecAggPlus;
 use quorate_crypto::sum::SumScheme as _;
 use quorate_protocols::rejection::Code;
-use quorate_tests::sim::{scenario, sealed};
+use quorate_simulation::sim::{scenario, sealed};
 use systems::{ALL, PublishedSystem, ServedSystem, System, VICTIM};
 
 /// F1: the first legal key is tried on the ciphertexts of the victim alone, coordinate by
@@ -105,7 +105,8 @@ fn retry_fails_on_served_schemes() {
 /// What the attacks are refused is not refused for want of a working system.
 #[test]
 fn honest_sums_open_on_every_system() {
-    let keyed = quorate_tests::sim::lab::quick_threshold_schemes().map(|scheme| scheme.info().id);
+    let keyed =
+        quorate_simulation::sim::lab::quick_threshold_schemes().map(|scheme| scheme.info().id);
     // Lattices and masks, behind the same machines.
     let others = [Rlwe.info().id, SecAggPlus.info().id];
     for scheme in SERVED.into_iter().chain(keyed).chain(others) {

@@ -24,7 +24,7 @@ use quorate_protocols::pv4fad::*;
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::wire::decode;
 use quorate_protocols::wire::{Body, Name, Signed, encode};
-use quorate_tests::payments::{Sim, bank, identity, name, noise, payments, terms, with};
+use quorate_simulation::payments::{Sim, bank, identity, name, noise, payments, terms, with};
 use rand_core::Rng;
 use rand_core::SeedableRng;
 

@@ -8,13 +8,13 @@ mod trees;
 
 use std::path::Path;
 
-use quorate_client::learn::data::{Hints, Table, infer_schema};
-use quorate_client::vertical::block::{features, targets};
-use quorate_client::vertical::fit::held_out;
+use quorate_models::learn::data::{Hints, Table, infer_schema};
+use quorate_models::vertical::block::{features, targets};
+use quorate_models::vertical::fit::held_out;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec};
-use quorate_tests::vertical::{FaultRates, GivenRows, RunPlan, run};
+use quorate_simulation::vertical::{FaultRates, GivenRows, RunPlan, run};
 
 const NOISE: LabelPrivacy = LabelPrivacy::Noise { epsilon: 4.0, delta: 1e-5 };
 
@@ -26,7 +26,7 @@ const SETS: [(&str, &str, u32); 3] = [
 ];
 
 fn read(file: &str) -> Table {
-    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../data").join(file);
+    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../data").join(file);
     Table::read(&own).unwrap()
 }
 

@@ -9,7 +9,7 @@ use quorate_protocols::rejection::{Code, Culprit};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{LabelPrivacy, VerticalModel, Workload};
-use quorate_tests::vertical::{
+use quorate_simulation::vertical::{
     FaultRates, RunPlan, job, outcome_without, refusal_of_other_rows, refusal_of_rotated_keys,
     refusals_of_other_keys, run,
 };

@@ -15,8 +15,8 @@ use quorate_crypto::secret::Secret;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
-use quorate_client::learn::data::Table;
-use quorate_client::vertical::identify::{CaseRule, Characters, ColumnRule, IdentifierRule};
+use quorate_models::learn::data::Table;
+use quorate_models::vertical::identify::{CaseRule, Characters, ColumnRule, IdentifierRule};
 
 /// Who holds which columns of `adult`.
 const PARTIES: [(&str, &[&str]); 3] = [
@@ -27,7 +27,7 @@ const PARTIES: [(&str, &[&str]); 3] = [
 
 fn adult() -> Table {
     let root = std::env::var("QUORATE_DATA").map_or_else(
-        |_| PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../data")),
+        |_| PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../data")),
         Into::into,
     );
     Table::read(&root.join("adult.csv.gz")).unwrap()

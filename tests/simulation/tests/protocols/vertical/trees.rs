@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
-use quorate_client::learn::local_trees::LocalTrees;
-use quorate_client::learn::metrics::{auc, average_precision};
-use quorate_client::vertical::block::targets;
-use quorate_client::vertical::fit::explained;
-use quorate_client::vertical::trees::{LastModel, find_revealed, read_columns};
 use quorate_crypto::keys::Identity;
+use quorate_models::learn::data::{Dataset, Hints, Table, infer_schema};
+use quorate_models::learn::local_trees::LocalTrees;
+use quorate_models::learn::metrics::{auc, average_precision};
+use quorate_models::vertical::block::targets;
+use quorate_models::vertical::fit::explained;
+use quorate_models::vertical::trees::{LastModel, find_revealed, read_columns};
 use quorate_protocols::fedv::PROTOCOL_ID;
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::linear::Targets;
@@ -25,12 +25,12 @@ use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, RealTarget, Schema, VerticalModel, VerticalSpec,
     VerticalTrees, Workload,
 };
-use quorate_tests::vertical::trees::attacks::{
+use quorate_simulation::vertical::trees::attacks::{
     ATTACKS, FULL_LEAF_ROWS, count_steered_trees, download_single_uploads, fuzz_leaves,
     misuse_a_tree,
 };
-use quorate_tests::vertical::trees::leaks::guess_labels;
-use quorate_tests::vertical::trees::{TreePlan, TreeWorld};
+use quorate_simulation::vertical::trees::leaks::guess_labels;
+use quorate_simulation::vertical::trees::{TreePlan, TreeWorld};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 

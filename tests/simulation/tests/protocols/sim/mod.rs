@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use quorate_tests::sim::{FailedRun, coverage, run, sweep};
+use quorate_simulation::sim::{FailedRun, coverage, run, sweep};
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().expect("a number"))
@@ -66,7 +66,7 @@ mod long {
             coverage::listed().len(),
         );
         print!("{table}{summary}");
-        let target = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/sim-coverage.txt");
+        let target = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/sim-coverage.txt");
         // The table is also kept as a file; a read-only checkout must not fail the test.
         let _ = std::fs::write(target, format!("{table}{summary}"));
         assert!(total.seeds >= 2_000);

@@ -7,9 +7,9 @@ use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::{RoundOpen, SubmitHeader};
 use quorate_protocols::wire::Signed;
 use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, Schema, Workload};
-use quorate_tests::sim::lab::{Lab, LabSize, SumKind};
-use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::{HonestSide, Submission, indicator};
+use quorate_simulation::sim::lab::{Lab, LabSize, SumKind};
+use quorate_simulation::sim::scenario::size;
+use quorate_simulation::sim::stage::{HonestSide, Submission, indicator};
 
 const ALL: [usize; 5] = [0, 1, 2, 3, 4];
 

@@ -12,9 +12,9 @@ use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::keying::Keying;
 use quorate_protocols::round::messages::{RoundOpen, ShareAsk, SubmitHeader};
 use quorate_protocols::wire::{Name, Signed};
-use quorate_tests::sim::lab::{LabSize, SumKind, bulk, quick_threshold_schemes};
-use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::{HonestSide, Submission, indicator};
+use quorate_simulation::sim::lab::{LabSize, SumKind, bulk, quick_threshold_schemes};
+use quorate_simulation::sim::scenario::size;
+use quorate_simulation::sim::stage::{HonestSide, Submission, indicator};
 
 const ALL: [usize; 5] = [0, 1, 2, 3, 4];
 

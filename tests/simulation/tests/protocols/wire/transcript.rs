@@ -16,13 +16,13 @@ use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Body, Signed, decode, encode};
 use quorate_protocols::workload::Workload;
-use quorate_tests::sim::lab::{Lab, LabSize, SumKind, bulk, context, stream};
-use quorate_tests::sim::scenario::size;
-use quorate_tests::sim::stage::HonestSide;
+use quorate_simulation::sim::lab::{Lab, LabSize, SumKind, bulk, context, stream};
+use quorate_simulation::sim::scenario::size;
+use quorate_simulation::sim::stage::HonestSide;
 
 use super::hex;
 
-const TRANSCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/pad_round.txt");
+const TRANSCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/pad_round.txt");
 
 struct RecordedRound {
     stage: HonestSide,
