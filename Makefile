@@ -30,14 +30,17 @@ SECOND_TIER := external:: long::
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Tests that start services mostly wait.
 export RUST_TEST_THREADS ?= $(shell echo $$((2 * $(CORES))))
+# Incremental compilation pays only after an edit, and slows the first build.
+export CARGO_INCREMENTAL ?= 0
 
-.PHONY: help demo python test test-all test-rest test-python test-wheel checks tfhe lint bench bench-peers text-models soak drills upgrade mutant \
+.PHONY: help demo python test test-core test-all test-rest test-python test-wheel checks tfhe lint bench bench-peers text-models soak drills upgrade mutant \
 	fuzz docs programs deb image release times clean setup setup-lint setup-dev
 
 help:
 	@echo "make demo    five banks train boosted trees through key authorities and an aggregator"
 	@echo "             (DEMO_ARGS='--model logistic --no-faults' sets the options)"
 	@echo "make test    every protocol, command and stored format; needs no server"
+	@echo "make test-core  only the schemes and state machines, for use while you edit them"
 	@echo "make test-all   and the browser, PostgreSQL, proxies, long sweeps, lints, the Python package, tfhe"
 	@echo "make python  the wheel of the package quorate-client; make test-wheel also tests it"
 	@echo "make tfhe    the tests of quorate-tfhe"
@@ -95,6 +98,11 @@ test: setup
 	@echo "Compiling and running the tests: about 35 minutes on two cores the first time."
 	@$(STEP) "tests in Rust" $(TEST) -- $(SECOND_TIER:%=--skip %)
 	@$(STEP) --report
+
+# These packages alone need few dependencies, which are compiled once more.
+test-core: setup
+	@echo "Schemes, state machines, attacks and mutants. This omits tables, models, stores, services, commands and long sweeps."
+	CARGO_INCREMENTAL=1 $(CARGO) test --locked -p quorate-crypto -p quorate-protocols -p quorate-simulation -- $(SECOND_TIER:%=--skip %)
 
 test-all: test test-rest test-python checks tfhe
 	@$(STEP) --report
