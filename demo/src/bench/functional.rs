@@ -35,7 +35,6 @@ struct RoleTimes {
 struct FunctionalBench {
     scheme: &'static dyn SumScheme,
     context: SumContext,
-    bits: u32,
     /// `keys[i][a]` of party i and authority a.
     keys: Vec<Vec<SharedKey>>,
     nonces: Vec<Nonce>,
@@ -88,8 +87,8 @@ pub(super) fn measure(
 
 impl FunctionalBench {
     fn new(args: &BenchSum, scheme: &'static dyn SumScheme) -> anyhow::Result<Self> {
-        ensure!((1..=62).contains(&args.bits), "bits must be within 1..=62");
-        let sum_bits = sum_bits(args.bits + 1, args.parties);
+        ensure!((1..=63).contains(&args.bits), "bits must be within 1..=63");
+        let sum_bits = sum_bits(args.bits, args.parties);
         ensure!(sum_bits <= 64, "sums of {sum_bits} bits do not fit a 64-bit ring");
         let shape = SumShape {
             ring: if sum_bits <= 32 { Ring::Z32 } else { Ring::Z64 },
@@ -127,7 +126,6 @@ impl FunctionalBench {
                 suite: args.suite,
                 public: std::sync::Arc::default(),
             },
-            bits: args.bits,
             keys,
             nonces,
             submit_width,
@@ -137,19 +135,20 @@ impl FunctionalBench {
         })
     }
 
-    /// Values of party `i` in `range`, |x| < 2^bits, both extremes among the first.
+    /// Values of party `i` in `range`, |x| < 2^(bits - 1), both extremes among the first.
     fn values(&self, i: usize, range: Range<u64>, out: &mut Vec<i64>) {
-        let most = (1i64 << self.bits) - 1;
+        let bits = self.context.shape.bits;
+        let most = (1i64 << (bits - 1)) - 1;
         out.clear();
         out.extend(range.map(|j| match j {
             0 => most,
             1 => -most,
             _ => {
                 let mixed = mix(j.wrapping_mul(0x1_0001).wrapping_add((i as u64) << 40));
-                (mixed >> (62 - self.bits)).cast_signed() - most
+                (mixed >> (63 - bits)).cast_signed() - most
             }
         }));
-        // The shift leaves 0..2^(bits+1); its last value would be one too many.
+        // The shift leaves 0..2^bits; its last value would be one too many.
         out.iter_mut().for_each(|value| *value = (*value).min(most));
     }
 
@@ -378,7 +377,7 @@ mod tests {
     #[test]
     fn values_stay_below_their_bound() {
         let scheme = quorate_crypto::schemes::by_name("pad").unwrap();
-        let bench = FunctionalBench::new(&args("pad", 5000, 10), scheme).unwrap();
+        let bench = FunctionalBench::new(&args("pad", 5000, 11), scheme).unwrap();
         let mut values = Vec::new();
         bench.values(1, 0..5000, &mut values);
         assert_eq!((values.iter().max(), values.iter().min()), (Some(&1023), Some(&-1023)));

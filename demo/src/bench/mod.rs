@@ -35,8 +35,7 @@ pub struct BenchSum {
     /// Number of coordinates per vector.
     #[arg(long, default_value_t = 1_000_000)]
     pub dim: u64,
-    /// Size of a value, in bits: its magnitude for pad and ddh-mcfe, and including the sign for the other schemes. The
-    /// modulus has 32 bits if the sums fit, and otherwise 64.
+    /// Size of a value in bits, including the sign. The modulus has 32 bits if the sums fit, and otherwise 64.
     #[arg(long, default_value_t = 24)]
     pub bits: u32,
     /// Number of authorities, all of which are needed to decrypt (pad, ddh-mcfe).
@@ -198,7 +197,7 @@ mod tests {
     #[test]
     fn reports_have_the_stable_names_and_exact_sums() {
         for (scheme, dim, bits, ring) in
-            [("pad", 40_000, 24, 32), ("pad", 9, 40, 64), ("ddh-mcfe", 9, 24, 32)]
+            [("pad", 40_000, 30, 32), ("pad", 9, 31, 64), ("ddh-mcfe", 9, 30, 32)]
         {
             let (report, exact) = measure(&args(scheme, dim, bits)).unwrap();
             let report = serde_json::to_value(report).unwrap();
@@ -274,7 +273,7 @@ mod tests {
     fn impossible_sums_are_refused() {
         assert!(measure(&args("none", 9, 24)).is_err());
         assert!(measure(&args("pad", 0, 24)).is_err());
-        assert!(measure(&args("pad", 9, 62)).is_err());
+        assert!(measure(&args("pad", 9, 63)).is_err());
         assert!(measure(&args("pad", 9, 0)).is_err());
         assert!(measure(&BenchSum { parties: 1, ..args("pad", 9, 24) }).is_err());
         assert!(measure(&args("elgamal", 9, 1)).is_err());
