@@ -68,6 +68,7 @@ use quorate_protocols::pv4fad;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::authority::{AuthorityJob, Directory as _};
 use quorate_protocols::stored::Stored;
+use quorate_protocols::tlog::exchange::AGGREGATOR_LOG;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Accountant;
 use quorate_runtime::api::Finding;
@@ -299,6 +300,13 @@ async fn serve_store(
     config.minima.require_noise |= config.max_epsilon.is_some();
     let readers = Arc::new(backup::BackupReaders::new(std::mem::take(&mut setup.backup_to))?);
     pin_name(&store, &config.name, &config.tenant).await?;
+    // A store keeps its name for good, so rejecting this one would stop existing authorities.
+    if config.name.as_str() == AGGREGATOR_LOG {
+        tracing::warn!(
+            "--name {AGGREGATOR_LOG} is also the name of the aggregator's log, so `quorate verify` \
+             cannot prove this authority's jobs; start a new store with another name"
+        );
+    }
     let retention = RetentionClock::open(&store, &config.name, setup.retain).await?;
     let keys = load_or_create_identity(&store, IDENTITY).await?;
     setup.earlier = epochs::keys(&store).await?;

@@ -12,6 +12,18 @@ fn a_service_warns_about_an_ambiguous_retention_period() {
 }
 
 #[test]
+fn an_authority_warns_about_the_name_of_the_aggregators_log() {
+    let mut world = Testbed::new(PROGRAM);
+    for (name, is_warned) in [("aggregator", true), ("auth-1", false)] {
+        let url = world.serve(name, &format!("authority --name {name} --store {name}"));
+        // The service answers only after it has checked its name.
+        fetch(&url, "GET", "/healthz", "").unwrap();
+        let log = world.log(name);
+        assert_eq!(log.contains("cannot prove this authority's jobs"), is_warned, "{log}");
+    }
+}
+
+#[test]
 fn a_party_answers_health_checks() {
     let world = ProcessDeployment::start();
     let (job, port) = (world.create("totals", 3, 1), find_free_port().to_string());
