@@ -55,7 +55,7 @@ New trees begin while earlier trees still grow. Their gradients use the levels t
 `edition = 4`, four trees begin in every round, and 100 trees of depth 6 take 32 rounds. With `edition = 3`, one tree
 begins in every round, and they take 107 rounds. With `edition = 2`, each tree waits until the previous one is complete,
 as in XGBoost, and they take 602 rounds. The manual explains [which edition a job
-uses](training.md#boosted-trees).
+uses](upgrading.md#editions-of-boosted-trees).
 
 Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
 that many rows share gets its own bin.
@@ -128,8 +128,9 @@ pub struct BoostSpec {
     /// Minimum gain of a split. Default: `0.0`. Limits: 0 to 10^6.
     #[serde(default)]
     pub gamma: f64,
-    /// Minimum number of rows in a bin, over all parties. A leaf has at least 4 rows, or with noise at least
-    /// `min_rows`. Default: `20`. Limits: 1 to 2^30.
+    /// Minimum number of rows in a bin, over all parties. Sealed trees also need this many rows on
+    /// each side of a split. A leaf of exact trees has at least 4 rows, or with noise at least
+    /// `min_rows`. Default: `20`. Limits: 1 to 2^30, or to 2^20 for sealed trees.
     #[serde(default = "defaults::min_rows")]
     pub min_rows: u32,
     /// Fraction of the rows that each tree uses, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
