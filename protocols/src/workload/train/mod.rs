@@ -74,7 +74,7 @@ pub struct TrainSpec {
     /// 99,999.
     #[serde(default)]
     pub rounds: u32,
-    /// How a party trains on its rows in one round. It is required with `steps`, but unused if `steps.unit` is
+    /// How a party trains on its rows in one round. It is unused if `steps.unit` is
     /// `"record"`. Default: Newton's method if possible, otherwise settings that suit the model.
     #[serde(default = "LocalSpec::newton")]
     pub local: LocalSpec,
