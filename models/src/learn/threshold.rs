@@ -99,9 +99,10 @@ impl AlertThreshold {
         let middle = share + Z * Z / (2.0 * rows);
         let half = Z * (share * (1.0 - share) / rows + Z * Z / (4.0 * rows * rows)).sqrt();
         let [middle, half] = [middle, half].map(|own| own / (1.0 + Z * Z / rows));
-        let noise =
-            variance.sqrt() * (own * (1.0 - share)).hypot(other * share) / self.rows.max(1) as f64;
-        let half = half.hypot(Z * noise);
+        // `f64::hypot` would need glibc 2.35.
+        let spread = libm::hypot(own * (1.0 - share), other * share);
+        let noise = variance.sqrt() * spread / self.rows.max(1) as f64;
+        let half = libm::hypot(half, Z * noise);
         [middle - half, middle + half].map(|end| end.clamp(0.0, 1.0))
     }
 
