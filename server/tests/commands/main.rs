@@ -18,6 +18,7 @@ mod crash;
 mod demo;
 mod external;
 mod files;
+mod glibc;
 mod invitations;
 mod job_keys;
 mod login;
