@@ -38,7 +38,6 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export QUORATE_COMMIT SOURCE_DATE_EPOCH CARGO_HOME=$BUILD/cargo GMP_MPFR_SYS_CACHE='' LC_ALL=C.UTF-8 TZ=UTC
 
 cd "$BUILD/source"
-# The wheel comes first, because it has a size limit.
 make python deb
 cp target/debian/*.deb target/wheels/release/*.whl "$BUILD/dist"
 version=$(target/release/quorate --version | cut -d ' ' -f 2)
