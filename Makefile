@@ -203,6 +203,7 @@ docs:
 programs: setup
 	$(CARGO) build --release --locked -p quorate-server
 	$(CARGO) build --release --locked -p quorate-authority
+	@scripts/glibc.sh $(RELEASE)/{quorate,quorate-authority} >/dev/null
 	@$(PYTHON) server/deb/notices.py | gzip -9n >$(RELEASE)/notices.txt.gz
 
 deb: programs

@@ -14,6 +14,8 @@ BUILD=/build/quorate
 DIST=$PWD/target/dist
 
 git diff --quiet HEAD || fail "a release is built from the last commit; commit your changes first"
+glibc=$(getconf GNU_LIBC_VERSION)
+[ "${glibc##*.}" -le 36 ] || fail "programs linked with $glibc do not run on glibc 2.34; build on Debian 12"
 command -v buildah >/dev/null || fail "buildah is missing; run: sudo apt-get install buildah"
 mkdir -p /build 2>/dev/null && [ -w /build ] || fail "cannot write to /build; run: sudo install -d -o $(id -un) /build"
 mkdir "$BUILD" || fail "another release is being built; wait for it, or remove $BUILD"
