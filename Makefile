@@ -15,6 +15,12 @@ DEMO_OUT := demo-out
 TOOLS := target/tools
 BUILT := $(or $(CARGO_TARGET_DIR),target)/debug
 RELEASE := $(or $(CARGO_TARGET_DIR),target)/release
+# `ARCH=aarch64` on the command line makes python, programs, deb, image and release build for Arm.
+ARCH := $(shell uname -m)
+FOREIGN := $(filter-out $(shell uname -m),$(ARCH))
+CROSS := $(if $(FOREIGN),scripts/cross.sh $(ARCH))
+PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/$(if $(FOREIGN),$(ARCH)-unknown-linux-gnu/)release
+QUORATE := $(if $(FOREIGN),qemu-$(ARCH) )$(PROGRAMS)/quorate
 FUZZ_SECONDS ?= 60
 PEERS_ARGS ?=
 TFHE := --manifest-path tfhe/Cargo.toml --target-dir target --locked
@@ -57,6 +63,7 @@ help:
 	@echo "make deb     a Debian package with units for systemd; prints its path"
 	@echo "make image   a container image, by buildah, podman or docker"
 	@echo "make release programs, wheel, package, image and bill of materials, reproducibly, with checksums"
+	@echo "             (ARCH=aarch64 builds for Arm)"
 	@echo "make times   how long a newcomer and CI wait, from a fresh clone"
 	@echo "make clean   remove build outputs and the demo's folder"
 
@@ -137,7 +144,7 @@ tfhe: setup
 
 python:
 	@scripts/setup.sh venv
-	scripts/wheel.sh
+	$(CROSS) scripts/wheel.sh
 
 test-wheel: python setup-dev
 	scripts/python.sh release
@@ -201,26 +208,27 @@ docs:
 
 # Two builds, so that the authority gets no feature of the other program. The licences of what is linked go with them.
 programs: setup
-	$(CARGO) build --release --locked -p quorate-server
-	$(CARGO) build --release --locked -p quorate-authority
-	@scripts/glibc.sh $(RELEASE)/{quorate,quorate-authority} >/dev/null
-	@$(PYTHON) server/deb/notices.py | gzip -9n >$(RELEASE)/notices.txt.gz
+	$(CROSS) $(CARGO) build --release --locked -p quorate-server
+	$(CROSS) $(CARGO) build --release --locked -p quorate-authority
+	@scripts/glibc.sh $(PROGRAMS)/{quorate,quorate-authority} >/dev/null
+	@$(CROSS) $(PYTHON) server/deb/notices.py | gzip -9n >$(PROGRAMS)/notices.txt.gz
 
 deb: programs
-	@rm -rf $(RELEASE)/help && $(RELEASE)/quorate man $(RELEASE)/help
-	@for shell in bash fish zsh; do $(RELEASE)/quorate completions $$shell >$(RELEASE)/help/quorate.$$shell; done
+	@rm -rf $(PROGRAMS)/help && $(QUORATE) man $(PROGRAMS)/help
+	@for shell in bash fish zsh; do $(QUORATE) completions $$shell >$(PROGRAMS)/help/quorate.$$shell; done
 	@test -x $(TOOLS)/bin/cargo-deb || $(CARGO) install cargo-deb --version 3.8.0 --debug --locked --root $(TOOLS)
-	@$(TOOLS)/bin/cargo-deb -p quorate-server --no-build
+	@$(CROSS) $(TOOLS)/bin/cargo-deb -p quorate-server --no-build
 
 image: BUILDER ?= $(firstword $(shell command -v buildah podman docker))
 image:
 	@test -n "$(BUILDER)" || { echo "needs buildah, podman or docker"; exit 1; }
 	$(MAKE) programs
-	@server/container/root.sh $(RELEASE)/{quorate,notices.txt.gz,image}
-	$(BUILDER) build --tag "$$($(RELEASE)/quorate --version | cut -d ' ' -f 1,2 | tr ' ' :)" --file server/container/Containerfile $(RELEASE)/image
+	@$(CROSS) server/container/root.sh $(PROGRAMS)/{quorate,notices.txt.gz,image}
+	$(BUILDER) build $(if $(FOREIGN),--platform linux/arm64) --tag "$$($(QUORATE) --version | cut -d ' ' -f 1,2 | tr ' ' :)" \
+		--file server/container/Containerfile $(PROGRAMS)/image
 
 release:
-	scripts/release.sh
+	scripts/release.sh $(ARCH)
 
 times:
 	scripts/times.sh

@@ -4,7 +4,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 TARGET=$(realpath -m "${CARGO_TARGET_DIR:-target}")
-BUILT=$TARGET/release
+BUILT=$TARGET/${CARGO_BUILD_TARGET:+$CARGO_BUILD_TARGET/}release
+PLATFORM=${CARGO_BUILD_TARGET:-$(uname -m)}
 WHEELS=$TARGET/wheels/release
 TOOLS=$PWD/target/tools/wheel
 LIMIT=40000000
@@ -20,7 +21,7 @@ glibc=$(scripts/glibc.sh "$BUILT/lib_core.so")
 rm -rf "$WHEELS"
 pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --config-settings "built=$BUILT" \
 	--wheel-dir "$WHEELS" .
-WHEEL=$WHEELS/$(wheel tags --remove --platform-tag "manylinux_${glibc/./_}_$(uname -m)" "$WHEELS"/*.whl)
+WHEEL=$WHEELS/$(wheel tags --remove --platform-tag "manylinux_${glibc/./_}_${PLATFORM%%-*}" "$WHEELS"/*.whl)
 
 size=$(stat -c %s "$WHEEL")
 echo "$WHEEL: $size bytes"

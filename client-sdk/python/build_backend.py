@@ -1,12 +1,14 @@
 """Builds the package with its program from a checkout, as PEP 517 describes.
 
 The extension module contains the program's code, and `launcher.c` starts it. With the setting `built=FOLDER`, the
-backend packs the library in that folder instead of compiling it.
+backend packs the library in that folder instead of compiling it. `CC`, `NM` and `STRIP` name the tools for
+another architecture.
 """
 
 import contextlib
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -43,7 +45,7 @@ def build_wheel(
         package = Path(parts, "quorate_client")
         leftovers = shutil.ignore_patterns("_bin", "__pycache__", "*.so")
         shutil.copytree(PACKAGE / "python" / package.name, package, ignore=leftovers)
-        subprocess.run(["strip", "-o", package / MODULE, folder / LIBRARY], check=True)
+        subprocess.run([*_find_tool("strip"), "-o", package / MODULE, folder / LIBRARY], check=True)
         _link_program(package)
         subprocess.run([sys.executable, "-m", "wheel", "pack", parts, "-d", packed], check=True)
         (wheel,) = Path(packed).iterdir()
@@ -80,12 +82,17 @@ def _in_package() -> Iterator[None]:
         yield
 
 
+def _find_tool(name: str) -> list[str]:
+    return shlex.split(os.environ.get(name.upper()) or name)
+
+
 def _link_program(package: Path) -> None:
     """Links the launcher with the extension module in `package`."""
-    listing = ["nm", "--dynamic", "--undefined-only", MODULE]
+    listing = [*_find_tool("nm"), "--dynamic", "--undefined-only", MODULE]
     symbols = subprocess.check_output(listing, cwd=package, text=True).split()
     of_python = [name for name in symbols if name.startswith(("Py", "_Py"))]
-    line = ["cc", "-s", "-o", "_bin/quorate", str(PACKAGE / "launcher.c"), "-L.", f"-l:{MODULE}"]
+    line = [*_find_tool("cc"), "-s", "-o", "_bin/quorate", str(PACKAGE / "launcher.c")]
+    line += ["-L.", f"-l:{MODULE}"]
     # Unlike RUNPATH, RPATH precedes LD_LIBRARY_PATH, where another package may have a module of this name.
     line += ["-rdynamic", "-Wl,--disable-new-dtags,-rpath,$ORIGIN/.."]
     line += [f"-Wl,--defsym={name}=python_is_absent" for name in of_python]

@@ -12,8 +12,10 @@ rm -rf "$3"
 
 install -D "$binary" "$root/quorate"
 install "$binary-authority" "$root/quorate-authority"
-# The authority loads no further library.
-ldd "$binary" | grep -o '/[^ ]*' | while read -r library; do
+# The authority loads no further library. For another architecture, scripts/cross.sh names the emulator.
+list=(ldd)
+[ -z "${QUORATE_EMULATOR:-}" ] || list=("$QUORATE_EMULATOR" -E LD_TRACE_LOADED_OBJECTS=1)
+"${list[@]}" "$binary" | grep -o '/[^ ]*' | while read -r library; do
     install -D "$library" "$root$library"
 done
 

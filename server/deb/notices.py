@@ -30,7 +30,8 @@ def linked(*build):
 
 def crates():
     """What cargo knows of all crates for this platform; without it, those of all others would be fetched."""
-    platform = ["--filter-platform", output("rustc", "--print", "host-tuple").strip()]
+    target = os.environ.get("CARGO_BUILD_TARGET") or output("rustc", "--print", "host-tuple").strip()
+    platform = ["--filter-platform", target]
     return json.loads(output(CARGO, "metadata", "--locked", "--format-version", "1", *platform))["packages"]
 
 

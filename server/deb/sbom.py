@@ -5,6 +5,7 @@ Usage: sbom.py >quorate.cdx.json
 """
 
 import json
+import os
 import re
 import tomllib
 import uuid
@@ -63,9 +64,17 @@ def describe_crate(crate: dict[str, Any], checksum: str | None) -> list[Componen
     return [component, describe("generic", name, found[1], licence)]
 
 
+def describe_package(name: str) -> Component:
+    """Returns an installed Debian package, which may be there for several architectures."""
+    own = os.environ.get("DEB_HOST_ARCH") or output("dpkg", "--print-architecture").strip()
+    lines = output("dpkg-query", "-Wf", "${Architecture} ${Version}\\n", name).splitlines()
+    versions = dict(line.split(" ") for line in lines)
+    return describe("deb/debian", name, versions.get(own) or versions["all"])
+
+
 def describe_tool(name: str) -> Component:
     version = output(name, "--version").splitlines()[0]
-    return {"type": "application", "name": name, "version": version}
+    return {"type": "application", "name": Path(name).name, "version": version}
 
 
 def main() -> None:
@@ -77,8 +86,7 @@ def main() -> None:
     for part, crate in PARTS.items():
         names = set(linked("-p", crate))
         parts[part] = [one for key in names for one in describe_crate(known[key], checksums[key])]
-    installed = {name: output("dpkg-query", "-Wf", "${Version}", name) for name in IMAGE}
-    system = [describe("deb/debian", name, version) for name, version in installed.items()]
+    system = [describe_package(name) for name in IMAGE]
     parts["quorate-image"] = parts["quorate"] + parts["quorate-authority"] + system
 
     libraries = {one["bom-ref"]: one for part in parts.values() for one in part}
@@ -88,7 +96,9 @@ def main() -> None:
     needs = {part: sorted({one["bom-ref"] for one in used}) for part, used in parts.items()}
     needs["release"] = list(parts)
     release = {"type": "application", "bom-ref": "release", "name": "Quorate", "version": version}
-    tools = [describe_tool(name) for name in ("rustc", "cc", "ld", "buildah")]
+    compiler = os.environ.get("CC", "cc")
+    linker = output(compiler, "-print-prog-name=ld").strip()
+    tools = [describe_tool(name) for name in ("rustc", compiler, linker, "buildah")]
     bill = {
         "bomFormat": "CycloneDX",
         "specVersion": "1.6",
