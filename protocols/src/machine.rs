@@ -11,6 +11,7 @@ use quorate_crypto::keys::Identity;
 use rand_core::CryptoRng;
 use serde::{Deserialize, Serialize};
 
+use crate::legacy::note::NoteFields;
 use crate::policy::Charge;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
@@ -31,12 +32,12 @@ impl fmt::Debug for Context<'_> {
     }
 }
 
-/// Who wakes so much later than it had to was not running.
+/// A role that handles a deadline this late was not running in the meantime.
 const ASLEEP_MS: u64 = 10_000;
 
 impl Context<'_> {
-    /// Whether a wait that was to end at `due_ms` went on while this role was not running. Nobody could
-    /// answer then, so such a wait begins anew.
+    /// Whether a wait that was to end at `due_ms` went on while this role was not running. Nobody
+    /// could answer then, so such a wait begins anew.
     pub(crate) const fn slept_past(&self, due_ms: u64) -> bool {
         self.now_ms > due_ms.saturating_add(ASLEEP_MS)
     }
@@ -96,30 +97,15 @@ impl AuditEvent {
     /// Returns the party that the event is about.
     #[must_use]
     pub fn party(&self) -> Option<Name> {
-        let is_about_party =
-            self.what.starts_with("party.") || ABOUT_PARTY.contains(&self.what.as_str());
-        self.fields().next().filter(|_| is_about_party).and_then(|name| Name::new(name).ok())
+        NoteFields::read(&self.what, &self.note).party
     }
 
     /// Returns the code of the reason for the event.
     #[must_use]
     pub fn code(&self) -> Option<Code> {
-        self.fields().nth(usize::from(self.party().is_some())).and_then(Code::parse)
-    }
-
-    /// Programs build a [`AuditEvent`] from its four fields, so party and code lead the note: `PARTY: CODE: any text`.
-    fn fields(&self) -> impl Iterator<Item = &str> {
-        // Events of vertical jobs name their batch first.
-        let after_batch = self.note.strip_prefix("batch ").and_then(|rest| rest.split_once(", "));
-        after_batch
-            .map_or(self.note.as_str(), |(_, rest)| rest)
-            .split([':', ',', ' '])
-            .filter(|field| !field.is_empty())
+        NoteFields::read(&self.what, &self.note).code
     }
 }
-
-/// The events about one party, besides `party.*`.
-const ABOUT_PARTY: [&str; 3] = ["change.waits", "share.held", "share.refused"];
 
 /// What a machine asks its driver to do, once the new state is stored.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -148,8 +134,8 @@ pub enum Output<M, W> {
 #[error("driver error: {0}")]
 pub struct Bug(pub String);
 
-/// The end of a transition: the next state and what it says, or, of a refused event, the state before with
-/// the rejection.
+/// Ends a transition with the next state and its outputs, or with the state before and the
+/// rejection.
 pub(crate) fn settled<S, M, W>(
     before: S,
     next: S,

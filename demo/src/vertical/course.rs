@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Context as _;
 use quorate_client::api::{JobOutcome, JobStatus};
 use quorate_client::store::AuditEntry;
+use quorate_protocols::internal::NoteFields;
 use serde::Serialize;
 
 use crate::fleet::Fleet;
@@ -83,10 +84,11 @@ impl Batches {
     pub(super) fn take(&mut self, logged: &AuditEntry) -> Option<()> {
         let audit_event = &logged.fact;
         let note = audit_event.body.get("note").and_then(|note| note.as_str()).unwrap_or_default();
+        let fields = NoteFields::read(&audit_event.predicate, note);
         match audit_event.predicate.as_str() {
             "job.approved" => self.approved_at = audit_event.at_ms,
             "rows.aligned" => {
-                self.common = note.split(' ').next()?.parse().ok();
+                self.common = fields.count.and_then(|rows| rows.try_into().ok());
                 self.align_ms = audit_event.at_ms.saturating_sub(self.approved_at);
             }
             "batch.burned" => self.burned += 1,
@@ -95,24 +97,21 @@ impl Batches {
             | "party.repeated") => {
                 let number = |key: &str| audit_event.body.get(key)?.as_u64()?.try_into().ok();
                 let (epoch, attempt) = (number("round")?, number("attempt")?);
-                let mut words = note.split(", ");
-                let batch = words.next()?.strip_prefix("batch ")?.parse().ok()?;
-                self.about(what, (epoch, batch), attempt, audit_event.at_ms, words)?;
+                self.about(what, (epoch, fields.batch?), attempt, audit_event.at_ms, fields)?;
             }
             _ => {}
         }
         Some(())
     }
 
-    fn about<'a>(
+    fn about(
         &mut self,
         what: &str,
         place: (u32, u32),
         attempt: u32,
         at_ms: u64,
-        mut words: impl Iterator<Item = &'a str>,
+        fields: NoteFields,
     ) -> Option<()> {
-        let count = |words: &str| words.split(' ').next()?.parse::<u64>().ok();
         if what == "batch.opened" {
             let (epoch, batch) = place;
             let row = BatchRow { epoch, batch, attempt, opened_at: at_ms, ..BatchRow::default() };
@@ -122,17 +121,17 @@ impl Batches {
         let row = self.open.get_mut(&place)?;
         match what {
             "party.submitted" | "party.repeated" => {
-                let own = row.uploads.entry(words.next()?.to_owned()).or_default();
+                let own = row.uploads.entry(fields.party?.to_string()).or_default();
                 own.messages += 1;
                 own.repeated += u64::from(what == "party.repeated");
-                own.bytes += count(words.next()?)?;
+                own.bytes += fields.count?;
             }
             "batch.frozen" => {
                 row.frozen_at = at_ms;
                 row.collect_ms = at_ms.saturating_sub(row.opened_at);
             }
             _ => {
-                row.sealed_bytes = count(words.next()?)?;
+                row.sealed_bytes = fields.count?;
                 row.open_ms = at_ms.saturating_sub(row.frozen_at);
                 self.done.extend(self.open.remove(&place));
             }

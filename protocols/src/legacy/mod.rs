@@ -5,6 +5,7 @@
 //! an earlier version stops instead of computing something else.
 
 pub(crate) mod budget_limit;
+pub(crate) mod note;
 mod sealed_unit;
 pub(crate) mod table_version;
 mod trees_encoding;
