@@ -2,6 +2,7 @@
 //! that are killed and started again.
 
 use quorate_client::api::JobStatus;
+use quorate_protocols::internal::JobPhase;
 
 use crate::fleet::Fleet;
 
@@ -153,7 +154,9 @@ impl ScheduledFault {
     fn due(&self, unit: ProgressUnit, at: u32, status: &JobStatus) -> bool {
         let moment = match self.what {
             What::Join(_) | What::Return(_) | What::Restart(_) | What::Authority => true,
-            What::Drop(_) => unit == ProgressUnit::Phase || status.phase == "Collecting",
+            What::Drop(_) => {
+                unit == ProgressUnit::Phase || JobPhase::of(&status.phase) == JobPhase::Collecting
+            }
             What::Aggregator => !status.submitted.is_empty(),
         };
         at >= self.round && moment

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use quorate_client::api::{JobOutcome, JobStatus};
 use quorate_client::clock::now_ms;
+use quorate_protocols::internal::JobPhase;
 use serde::Deserialize;
 
 use crate::fleet::Fleet;
@@ -223,7 +224,7 @@ impl WatchedJob for PaymentsProgress {
             lines.push(line(phase, now.saturating_sub(since), self.bytes_since(since)));
         }
         // The aggregator carries letters throughout; how far the job is, the network says.
-        if status.phase == "Carrying" {
+        if JobPhase::of(&status.phase) == JobPhase::Carrying {
             PHASES.get(self.phase()).copied().unwrap_or_default().clone_into(&mut status.phase);
             status.opened = u32::try_from(self.phase()).unwrap_or(u32::MAX);
             status.submitted = status.joined.clone();

@@ -1,5 +1,6 @@
 //! What a job waits for.
 
+use quorate_protocols::internal::JobPhase;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::aggregator::RoundStatus;
 use quorate_protocols::text::listed;
@@ -25,14 +26,14 @@ pub(super) fn missing(manifest: &Manifest, status: &RoundStatus) -> Vec<Name> {
     let without = |all: &[Name], some: &[Name]| -> Vec<Name> {
         all.iter().filter(|name| !some.contains(name)).cloned().collect()
     };
-    match (status.phase.as_str(), &manifest.workload) {
-        ("Gathering", Workload::Payments(spec)) => {
+    match (JobPhase::of(&status.phase), &manifest.workload) {
+        (JobPhase::Gathering, Workload::Payments(spec)) => {
             let mut named = vec![spec.network.clone()];
             named.extend(spec.banks.iter().cloned());
             without(&named, &status.joined)
         }
-        ("Collecting", _) => without(&status.joined, &status.submitted),
-        ("Keying", _) => {
+        (JobPhase::Collecting, _) => without(&status.joined, &status.submitted),
+        (JobPhase::Keying, _) => {
             let authority = |name: &&Name| manifest.authority(name).is_some();
             status.holding.key_waits_for.iter().filter(|name| !authority(name)).cloned().collect()
         }
@@ -44,13 +45,13 @@ impl JobStatus {
     /// Whether the job waits for parties before it opens a round.
     #[must_use]
     pub fn gathers(&self) -> bool {
-        self.outcome.is_none() && self.phase.eq_ignore_ascii_case("gathering")
+        self.outcome.is_none() && JobPhase::of(&self.phase) == JobPhase::Gathering
     }
 
     /// Whether the authorities have not approved the job yet.
     #[must_use]
     pub fn registers(&self) -> bool {
-        self.outcome.is_none() && self.phase.eq_ignore_ascii_case("registering")
+        self.outcome.is_none() && JobPhase::of(&self.phase) == JobPhase::Registering
     }
 
     /// What the job waits for, in words; `None` while it works and once it has ended.

@@ -6,6 +6,7 @@
 
 pub(crate) mod budget_limit;
 pub(crate) mod note;
+pub(crate) mod phase;
 mod sealed_unit;
 pub(crate) mod table_version;
 mod trees_encoding;

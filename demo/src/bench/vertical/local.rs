@@ -32,6 +32,7 @@ use quorate_protocols::fedv::work::{
     Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
 use quorate_protocols::fedv::{PROTOCOL_ID, shape_of, spec};
+use quorate_protocols::internal::JobPhase;
 use quorate_protocols::job::{
     AcceptanceMinimums, AuthorityKey, Deadlines, JobPackage, Manifest, RosterEntry,
 };
@@ -563,7 +564,7 @@ impl<'a> LocalJob<'a> {
         }
         for _ in 0..ROUNDS {
             for at in 0..=self.passive.len() {
-                if self.aggregator.status().phase == "collecting" {
+                if JobPhase::of(&self.aggregator.status().phase) == JobPhase::Collecting {
                     return Ok(());
                 }
                 let messages = match self.member(at).machine {
