@@ -12,6 +12,7 @@ pub mod identity;
 pub mod internal;
 pub mod kept;
 mod leaf;
+mod legacy;
 pub mod machine;
 pub mod pace;
 pub mod ports;

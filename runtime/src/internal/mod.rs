@@ -10,7 +10,7 @@ pub use throttle::ThrottledMessage;
 pub use crate::accountant::limit::{
     BUDGET_LIMIT, close_limits, fix_limit, list_limits, open_accountant,
 };
-pub use crate::services::proxy::FORWARD_PROXY;
+pub use crate::legacy::outage::OutageCause;
 pub use crate::store::internal::{
     claim_folder, find_orphaned_token, has_terms, inspect_store, is_claimed, is_unclaimed_copy,
     lacks_guard, note_first_location, read_page,

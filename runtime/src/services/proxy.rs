@@ -2,8 +2,7 @@
 
 use hyper_util::client::proxy::matcher::Matcher;
 
-/// The start of every explanation that blames the proxy.
-pub const FORWARD_PROXY: &str = "the forward proxy";
+use crate::legacy::outage::FORWARD_PROXY;
 
 /// The forward proxy of this process.
 pub(super) struct ForwardProxy {

@@ -12,6 +12,7 @@ use quorate_protocols::rejection::Code;
 use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
+use quorate_runtime::internal::OutageCause;
 use quorate_runtime::invitations::{InvitationLine, ServiceKind, lines_in};
 use quorate_runtime::transport::CallError;
 use quorate_service::access::trail::PersonTrail;
@@ -301,7 +302,9 @@ fn report_remaining_access(person: &str, tokens: &[TokenDetails]) {
 /// Distinguishes a service that cannot store a revocation from one that does not answer.
 fn explain_revocation(error: CallError) -> anyhow::Error {
     match error {
-        CallError::Unreachable { peer, why } if why.starts_with(Code::Unavailable.as_str()) => {
+        CallError::Unreachable { peer, why }
+            if OutageCause::of(&why) == OutageCause::Answered(Code::Unavailable.as_str()) =>
+        {
             anyhow::anyhow!(
                 "{peer} cannot write to its store, so the revocation failed and the token may still work; check whether the \
                  disk is full (`quorate doctor`), and run this command again"

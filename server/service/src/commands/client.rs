@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::anyhow;
 use quorate_runtime::address::service_address;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::{FORWARD_PROXY, ThrottledMessage};
+use quorate_runtime::internal::{OutageCause, ThrottledMessage};
 use quorate_runtime::service::Service;
 use quorate_runtime::transport::CallError;
 
@@ -34,12 +34,11 @@ pub fn say_waits() -> impl Fn(&CallError) + Send + Sync + 'static {
 pub fn advised(error: anyhow::Error) -> anyhow::Error {
     let advice = match error.chain().find_map(|cause| cause.downcast_ref()) {
         Some(CallError::Refused { problem, .. }) => advice(&problem.code),
-        Some(CallError::Unreachable { why, .. }) if !why.starts_with(FORWARD_PROXY) => {
-            match advice(why.split(' ').next().unwrap_or("")) {
-                "" => "\n  is the service running there? (--aggregator, --authority, --url)",
-                busy => busy,
-            }
-        }
+        Some(CallError::Unreachable { why, .. }) => match OutageCause::of(why) {
+            OutageCause::ForwardProxy => "",
+            OutageCause::Answered(code) if !advice(code).is_empty() => advice(code),
+            _ => "\n  is the service running there? (--aggregator, --authority, --url)",
+        },
         _ => "",
     };
     if advice.is_empty() { error } else { anyhow!("{error:#}{advice}") }
