@@ -26,6 +26,7 @@ use crate::api::{
 };
 use crate::caller::Subject;
 use crate::identity::{StoredIdentity, load_or_create_identity};
+use crate::legacy::pin::BrokenPin;
 use crate::machine::log_line;
 use crate::party::PartyError;
 use crate::store::{Batch, Store, StoreError};
@@ -67,7 +68,7 @@ pub(crate) fn pending(name: &Name) -> String {
 async fn pin(store: &Store, key: &str, value: Vec<u8>) -> Result<(), PartyError> {
     match store.get_record(PIN, key).await? {
         Some(known) if known == value => Ok(()),
-        Some(_) => Err(PartyError::ChangedPin(key.to_owned())),
+        Some(_) => Err(PartyError::ChangedPin(BrokenPin::Service(key).pack())),
         None => {
             store.commit(Batch::new().insert_new_record(PIN, key, value)).await?;
             Ok(())
@@ -81,7 +82,9 @@ async fn pin(store: &Store, key: &str, value: Vec<u8>) -> Result<(), PartyError>
 /// [`PartyError::ChangedPin`] when the store belongs to another party.
 pub async fn pin_party(store: &Store, name: &Name) -> Result<(), PartyError> {
     match party_of(store).await? {
-        Some(other) if other != *name => Err(PartyError::ChangedPin(format!("party {other}"))),
+        Some(other) if other != *name => {
+            Err(PartyError::ChangedPin(BrokenPin::Party(other.as_str()).pack()))
+        }
         _ => pin(store, PARTY, name.as_str().as_bytes().to_vec()).await,
     }
 }
@@ -132,7 +135,7 @@ pub(crate) async fn meet_and_ask(
             let old: AuthorityKey = decode(&known)?;
             let chain = successions(http, &authority).await?;
             if follow(&authority.tenant, &old, &chain, key).is_err() {
-                return Err(PartyError::ChangedPin(place));
+                return Err(PartyError::ChangedPin(BrokenPin::Service(&place).pack()));
             }
             store.commit(succeed(store, &authority, &old).await?).await?;
         }

@@ -13,6 +13,7 @@ pub mod joining;
 pub mod keys;
 #[doc(hidden)]
 pub mod launcher;
+mod legacy;
 pub mod party;
 pub mod services;
 pub mod sketching;

@@ -7,6 +7,7 @@ use quorate_protocols::wire::Name;
 use crate::accountant::BudgetError;
 use crate::api::JobOutcome;
 use crate::blob::BlobError;
+use crate::legacy::pin::BrokenPin;
 use crate::store::StoreError;
 use crate::transport::CallError;
 use crate::vectors::EngineError;
@@ -120,11 +121,11 @@ pub enum PartyError {
 }
 
 fn changed_pin(pin: &str) -> String {
-    match pin.split_once(' ') {
-        Some(("party", other)) => format!(
+    match BrokenPin::unpack(pin) {
+        BrokenPin::Party(other) => format!(
             "this store belongs to party {other}; pass that name with --name, or choose another --store"
         ),
-        _ => format!(
+        BrokenPin::Service(pin) => format!(
             "{pin}: its keys are not those that this store has pinned; ask its operator whether the service was \
              restored or replaced. If so, keep this store, and pass a new invitation (`quorate invite`) to \
              `quorate join`"
