@@ -8,6 +8,7 @@ pub mod audit_log;
 pub mod commands;
 pub mod driver;
 pub mod http;
+mod legacy;
 pub mod openapi;
 pub mod records;
 mod rejection_throttle;

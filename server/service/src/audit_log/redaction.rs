@@ -8,9 +8,7 @@ use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_runtime::store::AuditEntry;
 
-/// The hidden reasons, as released versions wrote them into the outcomes that they stored. These bytes never change.
-const STORED_REASONS: [&str; 2] =
-    [" left: its data does not fit the job", " left: it cannot take part"];
+use crate::legacy::note::{find_end_detail, hide_reasons, remove_sum_hash};
 
 /// Returns the code that others may know.
 pub fn redact_code(code: Option<Code>) -> Code {
@@ -19,10 +17,7 @@ pub fn redact_code(code: Option<Code>) -> Code {
 
 /// Redacts the end of a job that a released version stored. Returns `None` if it has no hidden reason.
 pub fn redact_stored_end(code: Option<Code>, detail: &str) -> Option<(Code, String)> {
-    let shown = format!(" left: {}", Code::PartyLeft.reason());
-    let redacted =
-        STORED_REASONS.iter().fold(detail.to_owned(), |text, reason| text.replace(reason, &shown));
-    (redacted != detail).then(|| (redact_code(code), redacted))
+    Some((redact_code(code), hide_reasons(detail)?))
 }
 
 /// Adds cause and remedy if an authority ended a job because it had already decided the round.
@@ -65,15 +60,13 @@ pub(crate) fn note(audit_event: &mut AuditEvent) {
         // The name of the event shows that the party's values are those of an earlier job.
         "party.unchanged" => "party.submitted".clone_into(&mut audit_event.what),
         "job.failed" | "job.finished" => {
-            let detail = audit_event.note.split_once(": ").map_or("", |(_, detail)| detail);
+            let detail = find_end_detail(&audit_event.note);
             if let Some((code, detail)) = redact_stored_end(code, detail) {
                 audit_event.note = format!("{code}: {detail}");
             }
         }
         // Released versions stored the hash of each opened sum, which shows the numbers if they are few and small.
-        "round.result" => audit_event
-            .note
-            .truncate(audit_event.note.find(", sum ").unwrap_or(audit_event.note.len())),
+        "round.result" => remove_sum_hash(&mut audit_event.note),
         _ => {}
     }
 }

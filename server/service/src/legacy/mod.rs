@@ -1,0 +1,3 @@
+//! What released versions have stored. Other code gets typed answers.
+
+pub(crate) mod note;
