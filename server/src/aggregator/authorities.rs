@@ -34,7 +34,7 @@ use quorate_service::access::AccessGuard;
 use quorate_service::http::limits::bounded;
 use quorate_service::routes::MESSAGE_BYTES;
 use quorate_service::tls_dates::choose_remedy;
-use reqwest::{Method, Response};
+use reqwest::{Method, Response, StatusCode};
 
 use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
 use party_lists::PartyLists;
@@ -51,6 +51,29 @@ const NEWS: Duration = Duration::from_secs(60);
 /// First and longest wait between attempts.
 pub(crate) const FIRST_DELAY: Duration = Duration::from_millis(100);
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(5);
+
+/// Why a request to an authority got no final answer.
+#[derive(Debug)]
+pub(super) enum ExchangeFault {
+    /// The authority's version lacks the route.
+    UnknownRoute,
+    Other(String),
+}
+
+impl std::fmt::Display for ExchangeFault {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::UnknownRoute => "status 404 Not Found NOT_FOUND",
+            Self::Other(why) => why,
+        })
+    }
+}
+
+impl From<String> for ExchangeFault {
+    fn from(why: String) -> Self {
+        Self::Other(why)
+    }
+}
 
 /// An authority whose keys are pinned.
 #[derive(Clone, Debug)]
@@ -459,7 +482,7 @@ impl AuthorityClients {
                 Err(rejection) => AuthorityAnswer::Later(rejection.to_string()),
             },
             Ok(Err(rejection)) => AuthorityAnswer::Refused(rejection),
-            Err(why) => AuthorityAnswer::Later(why),
+            Err(why) => AuthorityAnswer::Later(why.to_string()),
         }
     }
 
@@ -473,6 +496,7 @@ impl AuthorityClients {
         let url = self.url(to).ok_or("its address is not known")?;
         self.exchange((&url, &format!("{url}/v1/jobs/{job}/search")), request, MOST_DEALT_BYTES)
             .await
+            .map_err(|fault| fault.to_string())
     }
 
     /// Sends an authority the notice that a job has ended, as [`Self::exchange`] does.
@@ -481,8 +505,8 @@ impl AuthorityClients {
         to: &Name,
         job: &Hash,
         notice: Vec<u8>,
-    ) -> Result<Result<Vec<u8>, Rejection>, String> {
-        let url = self.url(to).ok_or("its address is not known")?;
+    ) -> Result<Result<Vec<u8>, Rejection>, ExchangeFault> {
+        let url = self.url(to).ok_or_else(|| "its address is not known".to_owned())?;
         self.exchange((&url, &format!("{url}/v1/jobs/{job}/end")), notice, MESSAGE_BYTES).await
     }
 
@@ -492,7 +516,7 @@ impl AuthorityClients {
         (url, path): (&str, &str),
         request: Vec<u8>,
         most: usize,
-    ) -> Result<Result<Vec<u8>, Rejection>, String> {
+    ) -> Result<Result<Vec<u8>, Rejection>, ExchangeFault> {
         let asked = self.http.request(Method::POST, path).timeout(TIMEOUT);
         let answer = quorate_runtime::ports::send(asked.body(request)).await;
         let answer = answer.map_err(|error| error.without_url().to_string())?;
@@ -513,7 +537,10 @@ impl AuthorityClients {
                 let rejection = Rejection::new(code, problem.detail);
                 Ok(Err(problem.concerns.into_iter().fold(rejection, Rejection::concerning)))
             }
-            _ => Err(format!("status {status} {}", problem.code)),
+            _ if status == StatusCode::NOT_FOUND && problem.code == "NOT_FOUND" => {
+                Err(ExchangeFault::UnknownRoute)
+            }
+            _ => Err(format!("status {status} {}", problem.code).into()),
         }
     }
 }

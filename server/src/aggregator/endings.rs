@@ -9,7 +9,7 @@ use quorate_runtime::store::Batch;
 use quorate_service::driver::Failure;
 
 use super::Aggregator;
-use super::authorities::MAX_DELAY;
+use super::authorities::{ExchangeFault, MAX_DELAY};
 use super::records::END_TOLD;
 
 /// Returns the authority that may hold a share of the job's key.
@@ -51,12 +51,12 @@ pub(super) async fn tell(aggregator: &Aggregator, job: &Hash) -> Result<Option<N
             tracing::warn!(%job, %authority, %refusal, "the authority rejected the notice that the job has ended");
         }
         // The notice stays due, so the next start sends it again.
-        Err(why) if why == "status 404 Not Found NOT_FOUND" => {
+        Err(ExchangeFault::UnknownRoute) => {
             tracing::warn!(%job, %authority, "the authority is too old to erase its key share on request; upgrade it");
             return Ok(None);
         }
         Err(why) => {
-            tracing::warn!(%job, %authority, why, "cannot notify the authority that the job has ended, retrying");
+            tracing::warn!(%job, %authority, %why, "cannot notify the authority that the job has ended, retrying");
             return Ok(Some(authority));
         }
     }
