@@ -319,24 +319,21 @@ pub(super) fn cancel(principal: &Principal, job: &JobStatus) -> String {
 
 /// Who is there, and who is missing.
 fn parties(main: &mut String, job: &JobStatus) {
-    let mut rows: Vec<(&Name, String)> = Vec::new();
+    // Each party with its state in words, and whether it is missing or has left.
+    let mut rows: Vec<(&Name, String, bool)> = Vec::new();
     for party in &job.joined {
         let done = job.submitted.contains(party);
-        rows.push((
-            party,
-            if done { "has submitted in this round" } else { "takes part" }.to_owned(),
-        ));
+        let what = if done { "has submitted in this round" } else { "takes part" };
+        rows.push((party, what.to_owned(), false));
     }
     let ready = job.ready.iter().filter(|party| !job.joined.contains(party));
-    rows.extend(ready.map(|party| (party, "waiting for more parties".to_owned())));
-    rows.extend(job.left.iter().map(|left| (&left.party, format!("left: {}", left.why))));
+    rows.extend(ready.map(|party| (party, "waiting for more parties".to_owned(), false)));
+    rows.extend(job.left.iter().map(|left| (&left.party, format!("left: {}", left.why), true)));
     for party in &job.missing {
-        match rows.iter_mut().find(|(known, _)| *known == party) {
-            Some((_, what)) if !what.starts_with("left") => {
-                "missing in this round".clone_into(what)
-            }
-            Some(_) => {}
-            None => rows.push((party, "missing".to_owned())),
+        match rows.iter_mut().find(|(known, ..)| *known == party) {
+            Some((.., true)) => {}
+            Some(row) => *row = (party, "missing in this round".to_owned(), true),
+            None => rows.push((party, "missing".to_owned(), true)),
         }
     }
     rows.sort();
@@ -346,12 +343,8 @@ fn parties(main: &mut String, job: &JobStatus) {
         return;
     }
     main.push_str("<table><tbody>");
-    for (party, what) in rows {
-        let bad = if what.starts_with("missing") || what.starts_with("left") {
-            " class=\"bad\""
-        } else {
-            ""
-        };
+    for (party, what, is_absent) in rows {
+        let bad = if is_absent { " class=\"bad\"" } else { "" };
         let _ = write!(
             main,
             "<tr><th scope=\"row\"><bdi>{}</bdi></th><td{bad}>{}</td></tr>",
