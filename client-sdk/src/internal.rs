@@ -2,6 +2,7 @@
 
 pub use quorate_models::internal::LabelCheck;
 pub use quorate_models::internal::RowBlocks;
+pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::write_beside;
 pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};

@@ -14,6 +14,7 @@ use crate::learn::LearnError;
 pub use crate::learn::blocks::RowBlocks;
 pub use crate::learn::compare::make_small_trees;
 use crate::learn::data::{Dataset, UnusableValues};
+pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
 pub use crate::learn::fit::{FittedBlocks, check_sharded};
 pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::scaling_check::find_scaling_fault;

@@ -2,6 +2,7 @@
 
 pub mod drift;
 mod groups;
+pub(crate) mod slice_doubts;
 mod text;
 pub mod versus;
 pub mod wanted;

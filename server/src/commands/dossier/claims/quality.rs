@@ -1,6 +1,7 @@
 //! How good a model is, for whom, and how that has changed.
 
 use quorate_client::api::{Evaluation, Hex32};
+use quorate_client::internal::list_slice_doubts;
 use quorate_client::learn::evaluate::drift::{Drift, DriftChange, compare, describe_unlisted};
 use quorate_client::learn::evaluate::{
     Findings, GroupStanding, ImpactVerdict, alert_score, list_impact_intervals,
@@ -68,12 +69,7 @@ pub(super) fn parts(
         let times = found.by.iter().filter(|slice| slice.evaluation.rows > 0).count();
         if times > 1 {
             let title = format!("Each value compared with the first value, within {}", name(check));
-            // Other doubts are about all rows.
-            let of_slice = |doubt: &&String| {
-                let mut slices = found.by.iter();
-                slices.any(|own| doubt.starts_with(&format!("{} {}:", own.column, own.value)))
-            };
-            let doubts = found.doubts.iter().filter(of_slice).cloned().collect();
+            let doubts = list_slice_doubts(&check.model).unwrap_or_default();
             let drift = Drift { changes: found.changes.clone(), doubts };
             add_drift(&mut changes, &title, &drift, check);
         }
