@@ -128,6 +128,11 @@ pub struct AlertBin {
 impl Evaluation {
     /// The figures as people read them, without the tables.
     pub(super) fn figures(&self) -> String {
+        self.describe_figures("rows")
+    }
+
+    /// As [`Self::figures`], with `noun` for the rows.
+    fn describe_figures(&self, noun: &str) -> String {
         let Self { rows, .. } = self;
         let figures = [
             ("average precision", self.average_precision, 4),
@@ -140,23 +145,27 @@ impl Evaluation {
             value.map(|value| format!("{name} {value:.digits$}", digits = *digits))
         });
         let known: Vec<String> = known.collect();
-        match (known.join(", "), self.doubt()) {
-            (known, None) => format!("{known} on {rows} rows"),
+        match (known.join(", "), self.describe_doubt(noun)) {
+            (known, None) => format!("{known} on {rows} {noun}"),
             (known, Some(doubt)) if known.is_empty() => doubt,
-            (known, Some(doubt)) => format!("{known} on {rows} rows; {doubt}"),
+            (known, Some(doubt)) => format!("{known} on {rows} {noun}; {doubt}"),
         }
     }
 
     /// What the rows are too few to tell, if they are.
     #[must_use]
     pub fn doubt(&self) -> Option<String> {
+        self.describe_doubt("rows")
+    }
+
+    fn describe_doubt(&self, noun: &str) -> Option<String> {
         let rows = self.rows;
         if rows < LEAST_ROWS {
-            return Some(format!("{rows} rows are too few to tell"));
+            return Some(format!("{rows} {noun} are too few to tell"));
         }
         if self.auc.is_none() && self.rmse.is_none() {
             return Some(format!(
-                "one class has fewer than {LEAST_ROWS} of the {rows} rows, which is too few to compute further metrics"
+                "one class has fewer than {LEAST_ROWS} of the {rows} {noun}, which is too few to compute further metrics"
             ));
         }
         let few = self.cases().filter(|cases| *cases < FEW_CASES)?;
@@ -186,7 +195,7 @@ impl Evaluation {
 /// As people read it, of held-out rows.
 impl fmt::Display for Evaluation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let figures = self.figures().replace(" rows", " held-out rows");
+        let figures = self.describe_figures("held-out rows");
         write!(f, "after round {}: {figures}", self.round)
     }
 }
