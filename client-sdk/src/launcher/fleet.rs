@@ -257,8 +257,19 @@ impl Fleet {
 /// Returns whether a bank saw a job end without being in any sum, which the demo's own faults can cause.
 fn was_late(bank: &ServiceProcess) -> bool {
     let log = bank.log();
-    ["\"event\":\"finished\"", "\"included\":false"].iter().all(|key| log.contains(key))
-        && !log.contains("\"included\":true")
+    let events: Vec<PresenceReport> =
+        log.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+    events.contains(&PresenceReport::Finished {})
+        && events.contains(&PresenceReport::Result { included: false })
+        && !events.contains(&PresenceReport::Result { included: true })
+}
+
+/// The events of a bank that show whether it came too late.
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+enum PresenceReport {
+    Result { included: bool },
+    Finished {},
 }
 
 /// What is read of a bank's report.
