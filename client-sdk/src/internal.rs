@@ -5,6 +5,10 @@ pub use quorate_models::internal::RowBlocks;
 pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::write_beside;
+pub use quorate_models::internal::{
+    InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
+    infer_schema_file,
+};
 pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
 
 pub use crate::party::own_checks::{

@@ -22,8 +22,12 @@ pub use crate::learn::shard_answers::answer_request;
 use crate::learn::table_read::TableRead;
 pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::payments::reader::{read_fit_accounts, read_fit_payments};
+pub use crate::remark::{
+    InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
+};
 use crate::schema_file::SchemaDocument;
 use crate::schema_file::agreement::FEW_LEVELS;
+pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::keys::LabelCheck;
 use crate::scoring::MOST_LOST;
 use crate::table::Table;

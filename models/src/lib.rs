@@ -11,6 +11,7 @@ pub mod learn;
 mod legacy;
 pub mod numbers;
 pub mod payments;
+mod remark;
 pub mod result_file;
 #[cfg(any(test, feature = "testkit"))]
 #[path = "sample_jobs_tests.rs"]

@@ -12,6 +12,9 @@ use super::export::find_unexported_spelling;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, names_groups, reason, without_identifiers};
 use super::positive::choose_positive;
+use crate::remark::{
+    InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, into_texts,
+};
 use crate::table::{
     Cell, CellValue, ColumnNumbers, Table, TimePart, canonical, folded, is_missing, name_key,
     natural_order, one_line, shorten_number,
@@ -38,9 +41,6 @@ pub const SENT_LEVEL_ROWS: usize = 20;
 
 /// Fewest rows behind a class that a party sends to others, where the target has more than two.
 pub(crate) const SENT_CLASS_ROWS: usize = 10;
-
-/// Why a category without a level of [`SENT_LEVEL_ROWS`] rows is left out.
-pub(crate) const ONLY_RARE_VALUES: &str = "none of its values occurs in at least 20 rows";
 
 /// What the reader of a file knows beyond its bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -98,6 +98,29 @@ pub struct LeftOut {
     pub why: String,
 }
 
+/// Returns a report as released functions return it.
+pub(crate) fn into_released(report: InferenceReport) -> (Vec<LeftOut>, Vec<String>) {
+    let convert = |OmittedColumn { column, why, .. }| LeftOut { column, why };
+    (report.omitted.into_iter().map(convert).collect(), into_texts(report.remarks))
+}
+
+impl Inferred {
+    fn new(schema: Schema, report: InferenceReport) -> Self {
+        let (left_out, notes) = into_released(report);
+        Self { schema, left_out, notes }
+    }
+}
+
+impl InferredColumns {
+    fn new(columns: Vec<Column>, report: InferenceReport) -> Self {
+        let (left_out, notes) = into_released(report);
+        Self { columns, left_out, notes }
+    }
+}
+
+/// Why a column is no feature: the cause, and the same in words.
+type Omission = (OmissionCause, String);
+
 /// What is said of a number's range.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RangeRequest {
@@ -136,7 +159,8 @@ impl<'a> InferenceRequest<'a> {
 /// [`LearnError::Data`] naming the column when the target is missing, has one value or too many, or when a
 /// column of numbers has a cell that is none.
 pub fn infer(table: &Table, target: &str, hints: &Hints) -> Result<Inferred, LearnError> {
-    infer_within(table, target, InferenceRequest::new(hints, RangeRequest::Close, &[]))
+    let request = InferenceRequest::new(hints, RangeRequest::Close, &[]);
+    infer_within(table, target, request).map(|(schema, report)| Inferred::new(schema, report))
 }
 
 /// As [`infer`], for a schema that leaves the party: ranges are wide and round, missing numbers are marked,
@@ -168,6 +192,18 @@ pub fn infer_to_send_keeping(
     gaps: bool,
     kept: &[String],
 ) -> Result<Inferred, LearnError> {
+    let (schema, report) = infer_sent_schema(table, target, hints, gaps, kept)?;
+    Ok(Inferred::new(schema, report))
+}
+
+/// Implements [`infer_to_send_keeping`].
+pub(crate) fn infer_sent_schema(
+    table: &Table,
+    target: &str,
+    hints: &Hints,
+    gaps: bool,
+    kept: &[String],
+) -> Result<(Schema, InferenceReport), LearnError> {
     // A vertical batch needs several rows for each level.
     let most_levels = if gaps { INFERRED_LEVELS } else { MAX_LEVELS };
     let request = InferenceRequest::new(hints, RangeRequest::Sent, kept);
@@ -208,7 +244,9 @@ pub fn infer_features(
     sent: bool,
 ) -> Result<InferredColumns, LearnError> {
     let range = if sent { RangeRequest::Sent } else { RangeRequest::Close };
-    features_within(table, target, InferenceRequest::new(hints, range, &[]))
+    let (columns, report) =
+        features_within(table, target, InferenceRequest::new(hints, range, &[]))?;
+    Ok(InferredColumns::new(columns, report))
 }
 
 /// As [`infer_features`] of a schema that is sent, with columns to keep as [`infer_to_send_keeping`] has them.
@@ -221,25 +259,27 @@ pub fn infer_features_keeping(
     hints: &Hints,
     kept: &[String],
 ) -> Result<InferredColumns, LearnError> {
-    features_within(table, target, InferenceRequest::new(hints, RangeRequest::Sent, kept))
+    let (columns, report) = infer_sent_columns(table, target, hints, kept, INFERRED_LEVELS)?;
+    Ok(InferredColumns::new(columns, report))
 }
 
-/// As [`infer_features_keeping`], with as many levels as a job over the same columns allows.
-pub(crate) fn infer_joined_features(
+/// Implements [`infer_features_keeping`], with at most `most_levels` in a category.
+pub(crate) fn infer_sent_columns(
     table: &Table,
     target: Option<&str>,
     hints: &Hints,
     kept: &[String],
-) -> Result<InferredColumns, LearnError> {
+    most_levels: usize,
+) -> Result<(Vec<Column>, InferenceReport), LearnError> {
     let request = InferenceRequest::new(hints, RangeRequest::Sent, kept);
-    features_within(table, target, InferenceRequest { most_levels: MAX_LEVELS, ..request })
+    features_within(table, target, InferenceRequest { most_levels, ..request })
 }
 
 fn features_within(
     table: &Table,
     target: Option<&str>,
     request: InferenceRequest<'_>,
-) -> Result<InferredColumns, LearnError> {
+) -> Result<(Vec<Column>, InferenceReport), LearnError> {
     let InferenceRequest { hints, range, kept, most_levels, .. } = request;
     let sent = range == RangeRequest::Sent;
     let target = target.map(|name| table.position(name)).transpose()?;
@@ -257,10 +297,10 @@ fn features_within(
     let search = RangeSearch { table, range, kept: listed(kept)?, most_levels };
     let (mut columns, mut left_out, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for (position, name) in table.header().iter().enumerate() {
+        let omit = |(cause, why): Omission| OmittedColumn { column: name.clone(), cause, why };
         let reserved = RESERVED.contains(&name.to_lowercase().as_str()) || name.is_empty();
         if sent && reserved && !name.is_empty() && !ignored.contains(&position) {
-            left_out
-                .push(LeftOut { column: name.clone(), why: "it identifies the rows".to_owned() });
+            left_out.push(omit((OmissionCause::RowKey, "it identifies the rows".to_owned())));
         }
         if Some(position) == target || reserved || ignored.contains(&position) {
             continue;
@@ -270,14 +310,14 @@ fn features_within(
             if !parts.is_empty() {
                 match derive_columns(table, position, &parts, &mut notes) {
                     Ok(derived) => columns.extend(derived),
-                    Err(why) => left_out.push(LeftOut { column: name.clone(), why }),
+                    Err(omission) => left_out.push(omit(omission)),
                 }
                 continue;
             }
         }
         match search.kind(position, categorical.contains(&position), &mut notes)? {
             Ok(kind) => columns.push(Column { name: name.clone(), kind }),
-            Err(why) => left_out.push(LeftOut { column: name.clone(), why }),
+            Err(omission) => left_out.push(omit(omission)),
         }
     }
     if columns.is_empty() {
@@ -287,7 +327,7 @@ fn features_within(
             .collect();
         return Err(LearnError::Data(format!("no column can serve as a feature{}", why.concat())));
     }
-    Ok(InferredColumns { columns, left_out, notes })
+    Ok((columns, InferenceReport { omitted: left_out, remarks: notes }))
 }
 
 /// Returns the parts that inference derives from a column. There are none unless the column has times of day.
@@ -310,20 +350,19 @@ fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]
 }
 
 /// Returns the columns for these parts of a column of timestamps, and adds a note about them.
-///
-/// The error is the reason to leave the column out. It quotes no cell, because it can be sent with the schema.
 fn derive_columns(
     table: &Table,
     position: usize,
     parts: &[TimePart],
-    notes: &mut Vec<String>,
-) -> Result<Vec<Column>, String> {
+    notes: &mut Vec<Remark>,
+) -> Result<Vec<Column>, Omission> {
     const OPEN_ORDER: &str = "its dates give no hour or weekday, because the order of day and month is unknown or varies; \
                               write all in one order, and pass --dates day-first or --dates month-first";
     const UNREADABLE: &str = "its dates give no hour or weekday, because some are invalid or have an ambiguous time zone; \
                               correct them, and replace zone abbreviations with offsets from UTC, such as +05:30";
     let source = &table.header()[position];
-    let dates = table.dates(position).map_err(|_| OPEN_ORDER.to_owned())?;
+    let dates =
+        table.dates(position).map_err(|_| (OmissionCause::OpenDateOrder, OPEN_ORDER.to_owned()))?;
     let (mut gaps, mut unreadable) = (vec![0_usize; parts.len()], 0_usize);
     for row in 0..table.rows() {
         let stamp = dates.get(row);
@@ -335,12 +374,13 @@ fn derive_columns(
     }
     // Other parties see the schema, so it must not show a few unusual rows.
     if unreadable >= SENT_LEVEL_ROWS {
-        return Err(UNREADABLE.to_owned());
+        return Err((OmissionCause::InvalidTimes, UNREADABLE.to_owned()));
     }
     if unreadable > 0 {
-        notes.push(format!(
-            "column {source}: {unreadable} timestamps are invalid or have an ambiguous time zone; correct them"
-        ));
+        let what = format!(
+            "{unreadable} timestamps are invalid or have an ambiguous time zone; correct them"
+        );
+        notes.push(Remark::of_column(RemarkKind::InvalidTimes, source, &what));
     }
     let column = |(part, gaps): (&TimePart, usize)| Column {
         name: part.name(source),
@@ -353,10 +393,10 @@ fn derive_columns(
     } else {
         "Times are converted to UTC"
     };
-    notes.push(format!(
+    notes.push(Remark::warning(format!(
         "column {source} holds dates with times of day, from which the schema derives {}. {zone}",
         names.join(" and ")
-    ));
+    )));
     Ok(columns)
 }
 
@@ -364,7 +404,7 @@ fn infer_within(
     table: &Table,
     target: &str,
     request: InferenceRequest<'_>,
-) -> Result<Inferred, LearnError> {
+) -> Result<(Schema, InferenceReport), LearnError> {
     let InferenceRequest { range, gaps, kept, .. } = request;
     let position = table.position(target)?;
     // A dash among numbers is no value, and among texts may be one.
@@ -403,9 +443,10 @@ fn infer_within(
                     "{what}, which a schema must not list; choose a target column that contains groups"
                 )));
             }
-            notes.push(format!(
-                "{what} and are not classes. Rows with them count as the first class in vertical jobs, and do not count in other jobs"
-            ));
+            notes.push(Remark::warning(format!(
+                "{what} and are not classes. Rows with them count as the first class in vertical \
+                 jobs, and do not count in other jobs"
+            )));
         }
     }
     let least = if range == RangeRequest::Sent { 1 } else { 2 };
@@ -429,21 +470,25 @@ fn infer_within(
     spellings.0.sort_by(|(a, _), (b, _)| natural_order(a, b));
     let (mut classes, rows): (Vec<String>, Vec<usize>) = spellings.0.into_iter().unzip();
     choose_positive(&mut classes, None, &rows)?;
-    let features = features_within(table, Some(target), request)?;
-    let InferredColumns { columns, left_out, notes: of_features } = features;
-    notes.extend(of_features);
+    let (columns, InferenceReport { omitted, remarks }) =
+        features_within(table, Some(target), request)?;
+    notes.extend(remarks);
     notes.extend(rare.iter().map(|(class, rows)| {
-        format!("class {class:?} has only {rows} rows in this table, so it is not disclosed; another party's schema file must list it")
+        Remark::warning(format!(
+            "class {class:?} has only {rows} rows in this table, so it is not disclosed; another \
+             party's schema file must list it"
+        ))
     }));
     let target = table.header()[position].clone();
-    Ok(Inferred { schema: Schema { columns, target, classes }, left_out, notes })
+    Ok((Schema { columns, target, classes }, InferenceReport { omitted, remarks: notes }))
 }
 
 /// Returns a note about so many rows without a label, if there are any.
-pub(crate) fn describe_unlabelled(table: &Table, target: &str, rows: usize) -> Option<String> {
+pub(crate) fn describe_unlabelled(table: &Table, target: &str, rows: usize) -> Option<Remark> {
     let all = table.rows();
     (rows > 0)
         .then(|| format!("{rows} of {all} rows have no {target} yet and are not used for training"))
+        .map(Remark::warning)
 }
 
 /// The distinct values of a column with their rows, each in its most frequent spelling.
@@ -509,38 +554,39 @@ impl RangeSearch<'_> {
         &self,
         position: usize,
         categorical: bool,
-        notes: &mut Vec<String>,
-    ) -> Result<Result<ColumnKind, String>, LearnError> {
+        notes: &mut Vec<Remark>,
+    ) -> Result<Result<ColumnKind, Omission>, LearnError> {
         let table = self.table;
         if table.header()[position].len() > MAX_NAME_BYTES {
-            return Ok(Err(format!("its name has over {MAX_NAME_BYTES} bytes; shorten it")));
+            let why = format!("its name has over {MAX_NAME_BYTES} bytes; shorten it");
+            return Ok(Err((OmissionCause::UnfitName, why)));
         }
         if !categorical && table.header()[position].starts_with(HIDDEN_INDEX) {
-            return Ok(Err("it is the pandas row index".to_owned()));
+            return Ok(Err((OmissionCause::RowKey, "it is the pandas row index".to_owned())));
         }
         let shown = table.evidence(position);
         let (numbers, others, rows) = (shown.numbers, shown.others, table.rows());
         if numbers + others == 0 {
-            return Ok(Err("it is empty".to_owned()));
+            return Ok(Err((OmissionCause::Empty, "it is empty".to_owned())));
         }
         if !categorical && table.has_dates(position) {
             let why = "it holds dates; a schema can use them as `measure` of days or as `weekday`. If they have times of day, a \
                        numeric column named `COLUMN.hour` reads the hour";
-            return Ok(Err(why.to_owned()));
+            return Ok(Err((OmissionCause::Dates, why.to_owned())));
         }
         if self.range == RangeRequest::Sent
             && let Some(found) = IdentifierKind::sure(&table.header()[position])
         {
-            return Ok(Err(format!(
-                "its name is {found}, which a schema must not contain; rename the column"
-            )));
+            let why =
+                format!("its name is {found}, which a schema must not contain; rename the column");
+            return Ok(Err((OmissionCause::UnfitName, why)));
         }
         let is_kept = self.kept.contains(&position);
         if self.range == RangeRequest::Sent
             && !is_kept
             && let Some(found) = identified_by(table, position)
         {
-            return Ok(Err(reason(found, table, position)));
+            return Ok(Err((OmissionCause::Identifiers, reason(found, table, position))));
         }
         let is_code = self.most_levels > INFERRED_LEVELS && names_groups(&table.header()[position]);
         if categorical || is_code || !self.is_numeric(position, numbers, others) {
@@ -553,7 +599,7 @@ impl RangeSearch<'_> {
         }
         let column = table.numbers(position)?;
         if let Some(why) = self.running(position, &column).filter(|_| !is_kept) {
-            return Ok(Err(why.to_owned()));
+            return Ok(Err((OmissionCause::RowKey, why.to_owned())));
         }
         let (offset, scale_log2) = find_range(list_numbers(table, &column), self.range);
         let Some(first) = shown.first_missing else {
@@ -563,12 +609,12 @@ impl RangeSearch<'_> {
             RangeRequest::Close => (Missing::Centre, "counts as the centre of the range"),
             RangeRequest::Sent => (Missing::Marked, "the model handles as a missing value"),
         };
-        notes.push(format!(
-            "column {}: {} of {rows} rows have no number (the first: line {}), which {counts}",
-            table.header()[position],
+        let what = format!(
+            "{} of {rows} rows have no number (the first: line {}), which {counts}",
             shown.missing,
             table.line(first)
-        ));
+        );
+        notes.push(Remark::of_column(RemarkKind::MissingValues, &table.header()[position], &what));
         let of = Quantity::Number;
         Ok(Ok(ColumnKind::Measure { of, offset, scale_log2, missing }))
     }
@@ -595,22 +641,22 @@ impl RangeSearch<'_> {
     }
 
     /// What to tell of words such as `none` among texts: they may be meant as levels.
-    fn words_for_nothing(&self, position: usize) -> Option<String> {
+    fn words_for_nothing(&self, position: usize) -> Option<Remark> {
         let is_word = |row: &usize| match self.table.cell(*row, position) {
             Cell::Text(text) => is_missing(text),
             _ => false,
         };
         let mut rows = (0..self.table.rows()).filter(is_word);
         let first = rows.next()?;
-        Some(format!(
-            "column {}: {:?} counts as missing in {} rows; if it is a real category, rename it",
-            self.table.header()[position],
+        let what = format!(
+            "{:?} counts as missing in {} rows; if it is a real category, rename it",
             self.table.text(first, position),
             1 + rows.count()
-        ))
+        );
+        Some(Remark::of_column(RemarkKind::WordForNothing, &self.table.header()[position], &what))
     }
 
-    fn category(&self, position: usize, notes: &mut Vec<String>) -> Result<ColumnKind, String> {
+    fn category(&self, position: usize, notes: &mut Vec<Remark>) -> Result<ColumnKind, Omission> {
         let spellings = Spellings::of(self.table, position, 0..self.table.rows()).0;
         let (distinct, rows) = (spellings.len(), self.table.rows());
         // Other parties may have other texts.
@@ -618,61 +664,62 @@ impl RangeSearch<'_> {
             && self.table.evidence(position).missing == 0
             && self.range == RangeRequest::Close
         {
-            return Err("every row has the same text".to_owned());
+            return Err((OmissionCause::Constant, "every row has the same text".to_owned()));
         }
         let named = distinct == rows && rows >= 20;
         // Many merchants have a single payment, while a few have most of them.
         let tenths = if self.most_levels > INFERRED_LEVELS { 9 } else { 5 };
         if named || distinct > INFERRED_LEVELS && distinct * 10 > rows * tenths {
-            return Err(
-                "it holds names or free text: nearly every row has a different value".to_owned()
-            );
+            let why = "it holds names or free text: nearly every row has a different value";
+            return Err((OmissionCause::FreeText, why.to_owned()));
         }
         let least = if self.range == RangeRequest::Sent { SENT_LEVEL_ROWS } else { 1 };
         let (name, mut levels) = (&self.table.header()[position], spellings);
-        let describe = |dropped: &[(String, usize)], why: &str| {
-            let (values, own) =
+        let describe = |kind, dropped: &[(String, usize)], why: &str| {
+            let (values, affected) =
                 (dropped.len(), dropped.iter().map(|(_, rows)| rows).sum::<usize>());
-            (values > 0).then(|| {
-                format!(
-                    "column {name}: {values} of its {distinct} values, in {own} of {rows} rows, are left out and count as \
-                     \"other\", because {why}"
-                )
-            })
+            let what = format!(
+                "{values} of its {distinct} values, in {affected} of {rows} rows, are left out and \
+                 count as \"other\", because {why}"
+            );
+            (values > 0).then(|| Remark::of_column(kind, name, &what))
         };
         let rare: Vec<_> = levels.extract_if(.., |(_, rows)| *rows < least).collect();
         if levels.is_empty() {
-            return Err(ONLY_RARE_VALUES.to_owned());
+            let why = format!("none of its values occurs in at least {SENT_LEVEL_ROWS} rows");
+            return Err((OmissionCause::RareValues, why));
         }
         let is_unfit = |text: &str| text.len() > MAX_NAME_BYTES || text.contains(char::is_control);
         let unfit: Vec<_> = levels.extract_if(.., |(text, _)| is_unfit(text)).collect();
         let why_unfit = format!("they have over {MAX_NAME_BYTES} bytes, or control characters");
         if levels.is_empty() {
-            return Err(format!("its values cannot be levels, because {why_unfit}"));
+            let why = format!("its values cannot be levels, because {why_unfit}");
+            return Err((OmissionCause::UnfitValues, why));
         }
         notes.extend(describe(
+            RemarkKind::RareLevels,
             &rare,
             &format!("a schema discloses no value of fewer than {least} rows"),
         ));
-        notes.extend(describe(&unfit, &why_unfit));
+        notes.extend(describe(RemarkKind::UnfitLevels, &unfit, &why_unfit));
         if self.range == RangeRequest::Sent {
             let removed = without_identifiers(name, &mut levels, self.kept.contains(&position));
             let told = |(what, count)| format!("{count} of its values look like {what}");
             let removed: Vec<String> = removed.into_iter().map(told).collect();
             if levels.is_empty() {
-                return Err(format!("{}, which a schema must not list", removed.join(", ")));
+                let why = format!("{}, which a schema must not list", removed.join(", "));
+                return Err((OmissionCause::Identifiers, why));
             }
             if !removed.is_empty() {
                 let removed = removed.join(", ");
-                notes.push(format!(
-                    "column {name}: {removed}; they are not in the schema and count as \"other\""
-                ));
+                let what = format!("{removed}; they are not in the schema and count as \"other\"");
+                notes.push(Remark::of_column(RemarkKind::IdentifyingLevels, name, &what));
             }
         }
         levels.sort_by(|a, b| b.1.cmp(&a.1).then_with(|| natural_order(&a.0, &b.0)));
         let excess = levels.split_off(self.most_levels.min(levels.len()));
         let why = format!("only the {} most frequent values become levels", self.most_levels);
-        notes.extend(describe(&excess, &why));
+        notes.extend(describe(RemarkKind::ExcessLevels, &excess, &why));
         let mut levels: Vec<String> = levels.into_iter().map(|(text, _)| text).collect();
         levels.sort_by(|a, b| natural_order(a, b));
         notes.extend(self.describe_unexported_spelling(position, &levels));
@@ -680,12 +727,16 @@ impl RangeSearch<'_> {
     }
 
     /// Returns a note if the table writes a level in a way that exported models do not accept.
-    fn describe_unexported_spelling(&self, position: usize, levels: &[String]) -> Option<String> {
+    fn describe_unexported_spelling(&self, position: usize, levels: &[String]) -> Option<Remark> {
         let cells = (0..self.table.rows()).map(|row| self.table.cell(row, position));
         let (text, level) = find_unexported_spelling(levels, cells)?;
-        Some(format!(
-            "column {}: {text:?} counts as {level:?}; exported models treat the first spelling as \"other\"",
-            self.table.header()[position]
+        let what = format!(
+            "{text:?} counts as {level:?}; exported models treat the first spelling as \"other\""
+        );
+        Some(Remark::of_column(
+            RemarkKind::UnexportedSpelling,
+            &self.table.header()[position],
+            &what,
         ))
     }
 

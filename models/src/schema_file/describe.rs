@@ -4,14 +4,15 @@
 //! Other parties read the file. A [trait](ColumnTraits) therefore rests on at least [`SENT_LEVEL_ROWS`] rows, and ranges are round.
 
 use quorate_protocols::internal::{Clock, ColumnTraits};
-use quorate_protocols::workload::{Column, ColumnKind};
+use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS};
 
 use super::{PartySchema, SchemaDocument};
 use crate::learn::LearnError;
 use crate::learn::infer::{
-    Hints, INFERRED_CLASSES, InferredColumns, LeftOut, ONLY_RARE_VALUES, SENT_CLASS_ROWS,
-    SENT_LEVEL_ROWS, describe_unlabelled, find_sent_range, infer_joined_features, list_numbers,
+    Hints, INFERRED_CLASSES, LeftOut, SENT_CLASS_ROWS, SENT_LEVEL_ROWS, describe_unlabelled,
+    find_sent_range, infer_sent_columns, into_released, list_numbers,
 };
+use crate::remark::{InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind};
 use crate::table::Table;
 
 /// Distinct numbers up to which a target always has classes.
@@ -29,41 +30,57 @@ impl SchemaDocument {
         hints: &Hints,
         kept: &[String],
     ) -> Result<(Self, Vec<LeftOut>, Vec<String>), LearnError> {
-        // Vertical jobs merge no files, and no label may decide a public range.
-        let is_vertical = !identifiers.is_empty();
-        let position = target.map(|name| table.position(name)).transpose()?;
-        let is_named =
-            |at| hints.categorical.iter().any(|name| table.position(name).ok() == Some(at));
-        let range = position.filter(|at| !is_vertical && !is_named(*at));
-        let range = range.and_then(|at| Some((at, find_target_range(table, at)?)));
-        let (mut file, mut left_out, mut notes) = match range {
-            None => PartySchema::infer_keeping(table, target, identifiers, hints, kept)?,
-            Some((position, _)) => infer_regression(table, position, hints, kept)?,
-        };
-        let mut document = Self { target_range: range.map(|(_, ends)| ends), ..Self::default() };
-        if !is_vertical {
-            // Other parties may list these values, and this party's rows then count in their levels.
-            for LeftOut { column, why } in
-                left_out.extract_if(.., |out| out.why == ONLY_RARE_VALUES)
-            {
-                notes.push(format!(
-                    "column {column} lists no level: {why}. A job uses it only if other parties list levels"
-                ));
-                let kind = ColumnKind::Category { levels: Vec::new() };
-                file.columns.push(Column { name: column, kind });
-            }
-            file.columns.sort_by_cached_key(|column| table.source_position(&column.name).ok());
-        }
-        for column in &file.columns {
-            let mut traits = find_traits(table, column)?;
-            if is_vertical {
-                traits =
-                    ColumnTraits { starts_at_0: traits.starts_at_0, ..ColumnTraits::default() };
-            }
-            document.traits.insert(column.name.clone(), traits);
-        }
-        Ok((Self { file, ..document }, left_out, notes))
+        let (document, report) = infer_schema_file(table, target, identifiers, hints, kept)?;
+        let (left_out, notes) = into_released(report);
+        Ok((document, left_out, notes))
     }
+}
+
+/// Implements [`SchemaDocument::infer`].
+///
+/// # Errors
+/// [`LearnError::Data`] naming the column.
+pub fn infer_schema_file(
+    table: &Table,
+    target: Option<&str>,
+    identifiers: &[String],
+    hints: &Hints,
+    kept: &[String],
+) -> Result<(SchemaDocument, InferenceReport), LearnError> {
+    // Vertical jobs merge no files, and no label may decide a public range.
+    let is_vertical = !identifiers.is_empty();
+    let position = target.map(|name| table.position(name)).transpose()?;
+    let is_named = |at| hints.categorical.iter().any(|name| table.position(name).ok() == Some(at));
+    let range = position.filter(|at| !is_vertical && !is_named(*at));
+    let range = range.and_then(|at| Some((at, find_target_range(table, at)?)));
+    let (mut file, mut report) = match range {
+        None => PartySchema::infer_with_report(table, target, identifiers, hints, kept)?,
+        Some((position, _)) => infer_regression(table, position, hints, kept)?,
+    };
+    let mut document =
+        SchemaDocument { target_range: range.map(|(_, ends)| ends), ..SchemaDocument::default() };
+    if !is_vertical {
+        // Other parties may list these values, and this party's rows then count in their levels.
+        let is_rare = |omitted: &mut OmittedColumn| omitted.cause == OmissionCause::RareValues;
+        for OmittedColumn { column, why, .. } in report.omitted.extract_if(.., is_rare) {
+            let text = format!(
+                "column {column} lists no level: {why}. A job uses it only if other parties list \
+                 levels"
+            );
+            report.remarks.push(Remark::warning(text).about(RemarkKind::NoLevels, &column));
+            let kind = ColumnKind::Category { levels: Vec::new() };
+            file.columns.push(Column { name: column, kind });
+        }
+        file.columns.sort_by_cached_key(|column| table.source_position(&column.name).ok());
+    }
+    for column in &file.columns {
+        let mut traits = find_traits(table, column)?;
+        if is_vertical {
+            traits = ColumnTraits { starts_at_0: traits.starts_at_0, ..ColumnTraits::default() };
+        }
+        document.traits.insert(column.name.clone(), traits);
+    }
+    Ok((SchemaDocument { file, ..document }, report))
 }
 
 fn infer_regression(
@@ -71,16 +88,15 @@ fn infer_regression(
     position: usize,
     hints: &Hints,
     kept: &[String],
-) -> Result<(PartySchema, Vec<LeftOut>, Vec<String>), LearnError> {
+) -> Result<(PartySchema, InferenceReport), LearnError> {
     let (target, shown) = (table.header()[position].clone(), table.evidence(position));
     if let Some(row) = shown.first_other {
         let what = "is not a number, unlike most of the target; correct it, or empty the cell";
         return Err(table.at(row, position, what));
     }
-    let InferredColumns { columns, left_out, mut notes } =
-        infer_joined_features(table, Some(&target), hints, kept)?;
-    notes.extend(describe_unlabelled(table, &target, shown.missing));
-    Ok((PartySchema { target: Some(target), columns, ..PartySchema::default() }, left_out, notes))
+    let (columns, mut report) = infer_sent_columns(table, Some(&target), hints, kept, MAX_LEVELS)?;
+    report.remarks.extend(describe_unlabelled(table, &target, shown.missing));
+    Ok((PartySchema { target: Some(target), columns, ..PartySchema::default() }, report))
 }
 
 /// Returns the ends of the target's range, if it holds amounts and not the codes of classes.

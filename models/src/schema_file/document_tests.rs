@@ -4,6 +4,7 @@ use quorate_protocols::workload::{MAX_LEVELS, RealTarget};
 
 use super::document::keeps_values_apart;
 use super::*;
+use crate::internal::{OmissionCause, RemarkKind, infer_schema_file};
 use crate::learn::boost::with_real_target;
 use crate::learn::data::Dataset;
 use crate::learn::learner::{TrainingRequest, USUAL};
@@ -228,4 +229,24 @@ fn levels_count_only_if_rows_reach_them() {
 fn a_level_holds_a_number_and_its_text_alike() {
     let index = LevelIndex::new(&["2".to_owned(), "\u{ff13}".to_owned()]);
     assert_eq!([Cell::Number(3.0), Cell::Text("3")].map(|cell| index.find(cell)), [Some(1); 2]);
+}
+
+#[test]
+fn inference_reports_the_kind_and_the_column_of_each_remark() {
+    let line = |row: usize| {
+        let age = if row == 0 { String::new() } else { (20 + row % 7).to_string() };
+        format!("{row},,{age},t{},{}\n", row % 10, row % 2)
+    };
+    let text = format!("id,gap,age,town,y\n{}", (0..60).map(line).collect::<String>());
+    let table = Table::parse(text.as_bytes()).unwrap();
+    let (_, report) = infer_schema_file(&table, Some("y"), &[], &Hints::default(), &[]).unwrap();
+    let omitted: Vec<_> = report.omitted.iter().map(|out| (&*out.column, out.cause)).collect();
+    assert_eq!(omitted, [("id", OmissionCause::RowKey), ("gap", OmissionCause::Empty)]);
+    let kinds: Vec<_> =
+        report.remarks.iter().map(|one| (one.column.as_deref(), one.kind)).collect();
+    assert_eq!(
+        kinds,
+        [(Some("age"), RemarkKind::MissingValues), (Some("town"), RemarkKind::NoLevels)]
+    );
+    assert_eq!(report.omitted[1].to_remark().text, "column gap is left out: it is empty");
 }

@@ -5,7 +5,7 @@
 //! That line stays with the party, whose data are read by it.
 
 pub(crate) mod agreement;
-mod describe;
+pub(crate) mod describe;
 mod document;
 pub(crate) mod keys;
 mod released;
@@ -19,15 +19,15 @@ use std::io;
 use std::path::Path;
 
 use quorate_protocols::internal::{self, LONGEST_LINE, decode_text, power_above};
-use quorate_protocols::workload::{Column, ColumnKind, Schema};
+use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS, Schema};
 use serde::{Deserialize, Serialize};
 
 use crate::learn::LearnError;
 use crate::learn::infer::{
-    Hints, InferredColumns, LeftOut, infer_features_keeping, infer_joined_features,
-    infer_to_send_keeping,
+    Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
 };
 use crate::learn::positive::{PositiveClass, choose_positive};
+use crate::remark::InferenceReport;
 use crate::table::{
     OwnColumns, ReadOptions, Reading, Table, TimePart, meaning, name_key, one_line,
 };
@@ -189,6 +189,18 @@ impl PartySchema {
         hints: &Hints,
         kept: &[String],
     ) -> Result<(Self, Vec<LeftOut>, Vec<String>), LearnError> {
+        let (file, report) = Self::infer_with_report(table, target, identifiers, hints, kept)?;
+        let (left_out, notes) = into_released(report);
+        Ok((file, left_out, notes))
+    }
+
+    fn infer_with_report(
+        table: &Table,
+        target: Option<&str>,
+        identifiers: &[String],
+        hints: &Hints,
+        kept: &[String],
+    ) -> Result<(Self, InferenceReport), LearnError> {
         for name in identifiers {
             table.position(name)?;
         }
@@ -198,18 +210,14 @@ impl PartySchema {
         };
         let identifiers = identifiers.to_vec();
         let Some(target) = target else {
-            let features = match identifiers.is_empty() {
-                true => infer_joined_features(table, None, &hints, kept)?,
-                false => infer_features_keeping(table, None, &hints, kept)?,
-            };
-            let InferredColumns { columns, left_out, notes } = features;
-            return Ok((Self { identifiers, columns, ..Self::default() }, left_out, notes));
+            let most_levels = if identifiers.is_empty() { MAX_LEVELS } else { INFERRED_LEVELS };
+            let (columns, report) = infer_sent_columns(table, None, &hints, kept, most_levels)?;
+            return Ok((Self { identifiers, columns, ..Self::default() }, report));
         };
         // Vertical jobs score the rows without a label.
         let gaps = !identifiers.is_empty();
-        let inferred = infer_to_send_keeping(table, target, &hints, gaps, kept)?;
-        let file = Self { identifiers, ..Self::from(inferred.schema) };
-        Ok((file, inferred.left_out, inferred.notes))
+        let (schema, report) = infer_sent_schema(table, target, &hints, gaps, kept)?;
+        Ok((Self { identifiers, ..Self::from(schema) }, report))
     }
 
     /// The file with another class to find than the default.
