@@ -27,6 +27,7 @@ pub use crate::remark::{
 };
 use crate::schema_file::SchemaDocument;
 use crate::schema_file::agreement::FEW_LEVELS;
+pub use crate::schema_file::agreement::{JoinedSchemas, join_schema_files};
 pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::keys::LabelCheck;
 use crate::scoring::MOST_LOST;

@@ -10,6 +10,7 @@ use quorate_protocols::workload::{
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
 use crate::learn::identifiers::IdentifierKind;
 use crate::learn::words::key;
+use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::table::{TimePart, folded, meaning, name_key, natural_order};
 
 /// Levels up to which a category of a party may be one of the others in other words, such as `M` and `F`.
@@ -83,27 +84,8 @@ impl SchemaDocument {
     /// Joins the files of several parties, each with its party's name.
     #[must_use]
     pub fn join(files: &[(String, Self)]) -> SchemaCheck {
-        let adapted: Vec<PartySchema> = files.iter().map(|(_, own)| own.file.adapted()).collect();
-        let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
-        let (conflicts, warnings, notes) = Default::default();
-        let mut join = SchemaJoin { names: &names, files, conflicts, warnings, notes };
-        join.named_people(&adapted);
-        let target = join.join_target_names(&adapted);
-        let target_range = join.join_target_ranges(&target, &adapted);
-        let classes = match target_range {
-            Some(_) => Vec::new(),
-            None => join.join_classes(&target, &adapted),
-        };
-        let (columns, traits) = join.join_columns();
-        let mut schema = Schema { columns, target, classes };
-        let named = schema.column_names();
-        let unit_names =
-            named.filter_map(|name| Some((name.clone(), join.join_unit_names(name)?))).collect();
-        join_roles(&adapted, &mut schema);
-        let agreed = Self { target_range, unit_names, traits, ..PartySchema::from(schema).into() };
-        let SchemaJoin { conflicts, warnings, notes, .. } = join;
-        let agreed = if conflicts.is_empty() { Ok(agreed) } else { Err(conflicts) };
-        SchemaCheck { agreed, warnings, notes }
+        let JoinedSchemas { agreed, warnings, notes } = join_schema_files(files);
+        SchemaCheck { agreed, warnings: into_texts(warnings), notes: into_texts(notes) }
     }
 
     /// Returns the inputs with the job's names, levels and units.
@@ -118,6 +100,42 @@ impl SchemaDocument {
         };
         inputs.map(with_traits).collect()
     }
+}
+
+/// A [`SchemaCheck`] with typed remarks.
+#[derive(Debug)]
+pub struct JoinedSchemas {
+    pub agreed: Result<SchemaDocument, Vec<Conflict>>,
+    pub warnings: Vec<Remark>,
+    pub notes: Vec<Remark>,
+}
+
+/// Implements [`SchemaDocument::join`].
+#[must_use]
+pub fn join_schema_files(files: &[(String, SchemaDocument)]) -> JoinedSchemas {
+    let adapted: Vec<PartySchema> =
+        files.iter().map(|(_, document)| document.file.adapted()).collect();
+    let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
+    let (conflicts, warnings, notes) = Default::default();
+    let mut join = SchemaJoin { names: &names, files, conflicts, warnings, notes };
+    join.named_people(&adapted);
+    let target = join.join_target_names(&adapted);
+    let target_range = join.join_target_ranges(&target, &adapted);
+    let classes = match target_range {
+        Some(_) => Vec::new(),
+        None => join.join_classes(&target, &adapted),
+    };
+    let (columns, traits) = join.join_columns();
+    let mut schema = Schema { columns, target, classes };
+    let named = schema.column_names();
+    let unit_names =
+        named.filter_map(|name| Some((name.clone(), join.join_unit_names(name)?))).collect();
+    join_roles(&adapted, &mut schema);
+    let agreed =
+        SchemaDocument { target_range, unit_names, traits, ..PartySchema::from(schema).into() };
+    let SchemaJoin { conflicts, warnings, notes, .. } = join;
+    let agreed = if conflicts.is_empty() { Ok(agreed) } else { Err(conflicts) };
+    JoinedSchemas { agreed, warnings, notes }
 }
 
 /// Adds the roles that any party declares. A weight gets the largest bounds.
@@ -153,8 +171,8 @@ pub(super) struct SchemaJoin<'a> {
     pub(super) names: &'a [&'a str],
     pub(super) files: &'a [(String, SchemaDocument)],
     pub(super) conflicts: Vec<Conflict>,
-    pub(super) warnings: Vec<String>,
-    pub(super) notes: Vec<String>,
+    pub(super) warnings: Vec<Remark>,
+    pub(super) notes: Vec<Remark>,
 }
 
 impl SchemaJoin<'_> {
@@ -164,10 +182,17 @@ impl SchemaJoin<'_> {
     }
 
     /// Warns of what may be wrong at a party, with the line that would settle it.
-    pub(super) fn doubt(&mut self, column: &str, party: usize, what: &str, line: &str) {
+    pub(super) fn doubt(
+        &mut self,
+        kind: RemarkKind,
+        column: &str,
+        party: usize,
+        what: &str,
+        line: &str,
+    ) {
         let name = self.names[party];
-        self.warnings
-            .push(format!("{name}: column {column}: {what}\n  if so, add to {name}.toml: {line}"));
+        let text = format!("{name}: column {column}: {what}\n  if so, add to {name}.toml: {line}");
+        self.warnings.push(Remark::warning(text).about(kind, column));
     }
 
     /// Returns the inputs that all parties have, and their traits.
@@ -253,11 +278,12 @@ impl SchemaJoin<'_> {
                 texts.iter().filter(|text| !others.contains(&meaning(text))).cloned().collect();
             if !lone.is_empty() && !others.is_empty() {
                 let (name, texts) = (self.names[*party], shown(&lone));
-                self.warnings.push(format!(
-                    "column {column}: only {name} has {texts}. If the other parties use a different name for the \
+                let what = format!(
+                    "only {name} has {texts}. If the other parties use a different name for the \
                      same value, add a line values.{} = {{ ... }} to {name}.toml",
                     key(column)
-                ));
+                );
+                self.warnings.push(Remark::of_column(RemarkKind::LoneValues, column, &what));
             }
         }
     }
@@ -293,7 +319,7 @@ impl SchemaJoin<'_> {
                     );
                 }
             }
-            self.warnings.push(note);
+            self.warnings.push(Remark::warning(note));
         }
     }
 
@@ -342,11 +368,12 @@ impl SchemaJoin<'_> {
     fn leave_out(&mut self, column: &CommonColumn<'_>) {
         let lacking = (0..self.names.len()).filter(|party| !column.is_held_by(*party));
         let names: Vec<&str> = lacking.map(|party| self.names[party]).collect();
-        self.warnings.push(format!(
-            "column {} is left out, because it is missing from the schema of {}. If it has another name there, add a `rename` line",
+        self.warnings.push(Remark::warning(format!(
+            "column {} is left out, because it is missing from the schema of {}. If it has another \
+             name there, add a `rename` line",
             column.name,
             names.join(", ")
-        ));
+        )));
     }
 
     /// The kind that holds what all parties have.
@@ -388,8 +415,8 @@ impl SchemaJoin<'_> {
         }
         let (name, count) = (column.name, all.len());
         if count == 0 {
-            self.warnings
-                .push(format!("column {name} is left out, because no party lists a level"));
+            let text = format!("column {name} is left out, because no party lists a level");
+            self.warnings.push(Remark::warning(text));
             return None;
         }
         if !self.doubt_spellings(name, &own) && count <= FEW_LEVELS {
@@ -400,11 +427,13 @@ impl SchemaJoin<'_> {
             // Taking turns leaves every party's region some levels.
             all.sort_by_key(|(_, parties, place)| (usize::MAX - parties, *place));
             all.truncate(MAX_LEVELS);
-            self.warnings.push(format!(
-                "column {name}: the files list {count} levels, but a job allows {MAX_LEVELS}, so {} that the fewest parties list \
-                 are left out and count as \"other\". To choose them yourself, delete levels from the files",
+            let what = format!(
+                "the files list {count} levels, but a job allows {MAX_LEVELS}, so {} that the \
+                 fewest parties list are left out and count as \"other\". To choose them yourself, \
+                 delete levels from the files",
                 count - MAX_LEVELS
-            ));
+            );
+            self.warnings.push(Remark::of_column(RemarkKind::ExcessLevels, name, &what));
         }
         let mut levels: Vec<String> = all.into_iter().map(|(level, ..)| level.clone()).collect();
         levels.sort_by(|a, b| natural_order(a, b));
@@ -428,7 +457,13 @@ impl SchemaJoin<'_> {
                     shown(levels),
                     shown(usual)
                 );
-                self.doubt(column, *party, &what, &values_line(column, levels, usual));
+                self.doubt(
+                    RemarkKind::OtherSpellings,
+                    column,
+                    *party,
+                    &what,
+                    &values_line(column, levels, usual),
+                );
             }
         }
         self.warnings.len() > warnings

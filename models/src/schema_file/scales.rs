@@ -7,6 +7,7 @@ use quorate_protocols::workload::ColumnKind;
 
 use super::agreement::{CommonColumn, OPEN, PartyColumn, SchemaJoin, find_commonest};
 use crate::learn::words::{figure, key};
+use crate::remark::RemarkKind;
 use crate::table::{TimePart, folded, name_key};
 
 /// Ratio of typical values from which units may differ. Rounded to one digit, a ratio of 10 can become 5.
@@ -59,7 +60,7 @@ impl SchemaJoin<'_> {
             );
             let line =
                 format!("units.{} = {unit}  # or 1, if it is the same unit", key(column.name));
-            self.doubt(column.name, party, &what, &line);
+            self.doubt(RemarkKind::OtherUnit, column.name, party, &what, &line);
         }
     }
 
@@ -84,7 +85,7 @@ impl SchemaJoin<'_> {
                 let what = "its times have no zone, but those of other files are converted to UTC, so its hours may be shifted";
                 let line =
                     format!("zones.{} = \"{OPEN}\"  # such as Europe/Berlin or UTC", key(source));
-                self.doubt(source, own.party, what, &line);
+                self.doubt(RemarkKind::OtherZone, source, own.party, what, &line);
             }
         }
     }

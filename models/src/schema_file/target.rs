@@ -6,6 +6,7 @@ use super::PartySchema;
 use super::agreement::{OPEN, SchemaJoin, find_commonest, keys, rename_line};
 use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::learn::words::{key, swap_line};
+use crate::remark::{Remark, RemarkKind};
 use crate::table::{folded, meaning, name_key, natural_order, number};
 
 impl SchemaJoin<'_> {
@@ -61,10 +62,10 @@ impl SchemaJoin<'_> {
         }
         for (name, document) in self.files {
             if let Some(line) = document.find_target_line(centre_range(ends)) {
-                self.notes.push(format!(
+                self.notes.push(Remark::note(format!(
                     "the agreed range of {target} differs from that of {name}. To take part with --require-sealed, it must set \
                      this in its schema file: {line}"
-                ));
+                )));
             }
         }
         Some(ends)
@@ -158,9 +159,9 @@ impl SchemaJoin<'_> {
                          classes swapped, add this line to its schema file: {}",
                         swap_line(target, &class, &other)
                     );
-                    return self.warnings.push(note);
+                    return self.warnings.push(Remark::warning(note));
                 }
-                self.notes.push(note);
+                self.notes.push(Remark::note(note).about(RemarkKind::PositiveClass, target));
             }
             Err(error) => {
                 let line = format!("positive = {:?}", classes.last().map_or("", String::as_str));
