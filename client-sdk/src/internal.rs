@@ -12,9 +12,9 @@ pub use quorate_models::internal::{
 pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 
+pub use crate::party::finding::TableFinding;
 pub use crate::party::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained, decline_job,
-    describe_lost_rows, find_reversed_labels, read_table,
+    describe_lost_rows, find_reversed_labels, inspect_table, read_table,
 };
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
-pub use crate::table_memory::warnings::ALREADY_SUPPLIED;

@@ -11,12 +11,12 @@
 mod copies;
 mod erasure;
 mod history;
-pub(crate) mod warnings;
+mod warnings;
 
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use quorate_models::internal::{RowSelection, TableSketch, depends_on_order};
+use quorate_models::internal::{Remark, RowSelection, TableSketch, depends_on_order};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::submission::SubmitExtension;
@@ -129,7 +129,7 @@ pub(crate) struct ExaminedTable {
     used: TableUse,
     mark: JobMark,
     /// What the owner should know.
-    pub(crate) notes: Vec<String>,
+    pub(crate) notes: Vec<Remark>,
 }
 
 impl ExaminedTable {
@@ -246,7 +246,7 @@ impl TableMemory {
                 }
                 used.is_empty = mark.is_empty;
                 let (verdict, earlier) = self.judge(&history, &sketches, &used).await?;
-                notes = self.warn(job, (&history, &earlier), (&sketches, &used), verdict).await?;
+                notes = self.warn(job, &history, &earlier, &sketches, &used, verdict).await?;
             }
             Ok(ExaminedTable { sketches, used, mark, notes })
         })

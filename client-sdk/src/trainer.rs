@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use quorate_models::internal::{FittedBlocks, RowBlocks, contribute_blocks};
+use quorate_models::internal::{
+    FittedBlocks, Remark, RemarkKind, RowBlocks, contribute_blocks, doubt_local_times,
+};
 use quorate_protocols::job::{Manifest, Privacy};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
@@ -164,7 +166,10 @@ pub struct CsvTrainer {
     options: ReadOptions,
     own: OwnColumns,
     most_lost: f64,
+    remarks: Vec<Remark>,
+    // The texts of the remarks, which a released method lends.
     notes: Vec<String>,
+    unread_column: Option<String>,
     losses: Vec<UnusableValues>,
     // The rows, as the job that they were read for sees them.
     rows: Option<JobRows>,
@@ -198,7 +203,9 @@ impl CsvTrainer {
             options: ReadOptions::default(),
             own: OwnColumns::default(),
             most_lost: 1.0,
+            remarks: Vec::new(),
             notes: Vec::new(),
+            unread_column: None,
             losses: Vec::new(),
             rows: None,
             weight: 1,
@@ -251,6 +258,21 @@ impl CsvTrainer {
         &self.notes
     }
 
+    /// Returns the [notes](CsvTrainer::notes) with their kinds.
+    pub(crate) fn remarks(&self) -> &[Remark] {
+        &self.remarks
+    }
+
+    fn set_remarks(&mut self, remarks: Vec<Remark>) {
+        self.notes = remarks.iter().map(|remark| remark.text.clone()).collect();
+        self.remarks = remarks;
+    }
+
+    /// Returns the fault of the first column that cannot be read at all.
+    pub(crate) fn unread_column(&self) -> Option<&str> {
+        self.unread_column.as_deref()
+    }
+
     /// What of the file's values the job has no place for, column by column.
     #[must_use]
     pub fn losses(&self) -> &[UnusableValues] {
@@ -286,23 +308,25 @@ impl CsvTrainer {
             let exact = Manifest { privacy: Privacy::None, ..job.clone() };
             let checked = self.check_vectors(&exact, job.privacy.noise().is_none());
             if job.privacy.noise().is_none() {
-                self.notes = match checked {
+                let notes = match checked {
                     Err(error) if error.is::<Unfit>() => vec![format!(
                         "{error}. If this party takes part, it makes the sum void, so that no other party learns \
                          of this problem. Correct the file, or ask for a job with wider limits"
                     )],
                     checked => checked?,
                 };
+                self.set_remarks(notes.into_iter().map(Remark::warning).collect());
                 return Ok(());
             }
             // What was read is without noise.
             self.only = None;
-            self.notes = checked.unwrap_or_else(|error| {
+            let notes = checked.unwrap_or_else(|error| {
                 vec![format!(
                     "{error}. Numbers beyond the job's limit are clipped to the limit, and unreadable lines are \
                      replaced by zeros"
                 )]
             });
+            self.set_remarks(notes.into_iter().map(Remark::warning).collect());
             return Ok(());
         }
         self.rows(job).map(drop)
@@ -425,17 +449,21 @@ impl CsvTrainer {
                 (table, copied) = memory.finish_with_copy(table)?;
             }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
-            let zones = table.warn_of_local_times(&schema.columns);
+            let zones = doubt_local_times(&table, &schema.columns);
             let fitted = FittedBlocks::of_job(&table, job, self.party.as_str())?;
-            self.notes = [table.notes(), &units, &doubts, &fitted.notes, &zones].concat();
-            self.notes.extend(copied);
-            self.losses = fitted.losses;
-            let why = self.judge_losses(describe_unknown_classes(schema, fitted.unknown_classes));
+            let notes = table.notes().iter().chain(&units).chain(&doubts).map(Remark::warning);
+            let mut remarks: Vec<Remark> = notes.chain(fitted.remarks).chain(zones).collect();
+            remarks.extend(copied.map(Remark::warning));
+            (self.losses, self.unread_column) = (fitted.losses, fitted.unread_column);
+            let (unknown, all) = fitted.unknown_classes;
+            let why =
+                self.judge_losses(describe_unknown_classes(schema, unknown, all), &mut remarks);
             // One row more could tip the balance, and noise would not hide that all others count for it.
             let is_lost = why.is_some() && !has_noise;
             let mut examined = self.examine(&table, job, is_lost)?;
-            self.notes.extend(examined.iter_mut().flat_map(|own| std::mem::take(&mut own.notes)));
+            remarks.extend(examined.iter_mut().flat_map(|table| std::mem::take(&mut table.notes)));
             let is_empty = examined.as_ref().map_or(is_lost, ExaminedTable::is_empty);
+            let kind = if why.is_some() { RemarkKind::ValuesLost } else { RemarkKind::Other };
             let lost = match why {
                 Some(why) if is_empty => Some(format!("{NONE_COUNTS}. {why}")),
                 Some(why) if has_noise => Some(format!("{ALL_COUNT}. {why}")),
@@ -446,10 +474,13 @@ impl CsvTrainer {
             let lost = lost.or(fitted.role_fault);
             let weight =
                 schema.find_weight().filter(|(name, _)| table.source_position(name).is_err());
-            self.notes.extend(weight.map(|(name, _)| {
-                format!("the table has no column {name}, so every row has the weight 1")
+            remarks.extend(weight.map(|(name, _)| {
+                Remark::warning(format!(
+                    "the table has no column {name}, so every row has the weight 1"
+                ))
             }));
-            self.notes.extend(lost.clone());
+            remarks.extend(lost.as_ref().map(|text| Remark { kind, ..Remark::warning(text) }));
+            self.set_remarks(remarks);
             let (workload, data) = (workload.clone(), Arc::new(fitted.rows));
             let lost = lost.filter(|_| !has_noise);
             self.rows = Some(JobRows { workload, has_noise, data, lost, is_empty, examined });
@@ -486,12 +517,16 @@ impl CsvTrainer {
 
     /// Returns why the rows should not count, if a column loses more than the owner wants. `classes` are the share of the rows
     /// whose target is no class, and what to say about it.
-    fn judge_losses(&mut self, classes: Option<(f64, String)>) -> Option<String> {
+    fn judge_losses(
+        &self,
+        classes: Option<(f64, Remark)>,
+        remarks: &mut Vec<Remark>,
+    ) -> Option<String> {
         let classes_beyond =
             |most| Some(classes.as_ref().filter(|(share, _)| *share > most)?.1.clone());
         let lost = refuse_lost(&self.losses, self.most_lost).err().map(|why| why.to_string());
-        let why = lost.or_else(|| classes_beyond(self.most_lost));
-        self.notes.extend(classes_beyond(MOST_LOST).filter(|_| why.is_none()));
+        let why = lost.or_else(|| Some(classes_beyond(self.most_lost)?.text));
+        remarks.extend(classes_beyond(MOST_LOST).filter(|_| why.is_none()));
         why
     }
 
@@ -552,14 +587,13 @@ fn doubts(table: &Table, workload: &Workload) -> Vec<String> {
 }
 
 /// Returns the share of the rows whose target is no class of the job, and what to tell their owner.
-fn describe_unknown_classes(
-    schema: &Schema,
-    (unknown, rows): (usize, usize),
-) -> Option<(f64, String)> {
-    let (column, classes) = (&schema.target, schema.classes.join(", "));
-    let what = format!("{unknown} of {rows} values do not match any of the classes {classes}");
-    (unknown > 0)
-        .then(|| (unknown as f64 / rows as f64, format!("column {column}: {what}. {OTHERWISE}")))
+fn describe_unknown_classes(schema: &Schema, unknown: usize, rows: usize) -> Option<(f64, Remark)> {
+    let classes = schema.classes.join(", ");
+    let what = format!(
+        "{unknown} of {rows} values do not match any of the classes {classes}. {OTHERWISE}"
+    );
+    let remark = Remark::of_column(RemarkKind::ValuesLost, &schema.target, &what);
+    (unknown > 0).then_some((unknown as f64 / rows as f64, remark))
 }
 
 /// What becomes of rows of which a column loses more than their owner wants.

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use quorate_protocols::json::Hex32;
-use quorate_protocols::workload::{Schema, Workload};
+use quorate_protocols::workload::{Column, Schema, Workload};
 
 pub use crate::job::draft::JobDraft;
 pub use crate::job::resolve::Services;
@@ -40,9 +40,11 @@ pub use crate::table::sketch::{
     LARGE_CHANGE, RowSelection, TableChange, TableSketch, depends_on_order,
 };
 
-/// How a note about a column that cannot be read at all begins.
-pub const UNREAD_COLUMN: &str =
-    "all values of this column count as missing, because they cannot be read: ";
+/// Implements [`Table::warn_of_local_times`].
+#[must_use]
+pub fn doubt_local_times(table: &Table, columns: &[Column]) -> Vec<Remark> {
+    table.doubt_local_times(columns)
+}
 
 /// Returns every row of `table` as a job of `workload` reads it. Rows without a label do not [count](Dataset::is_counted).
 ///

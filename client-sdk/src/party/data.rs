@@ -15,7 +15,9 @@ use crate::vertical::identify::lost_zeros;
 use crate::vertical::rows::OwnRows;
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{is_mostly_lost, read_fit_accounts, read_fit_payments};
+use quorate_models::internal::{
+    Remark, RemarkKind, is_mostly_lost, read_fit_accounts, read_fit_payments,
+};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
@@ -23,6 +25,7 @@ use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, Schema, TargetKind, VerticalSpec, Workload,
 };
 
+use super::finding::TableFinding;
 use super::{NetworkTask, Party, PartyError, PartyEvent, PaymentsPart};
 
 /// What a party brings to a job.
@@ -90,17 +93,17 @@ impl Party {
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
     pub async fn bring(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
         let manifest = self.manifest(job).await?;
-        let brought = self.brought(job, &manifest, source).await;
+        let data = self.enter_and_read(job, &manifest, source).await;
         let parting = |error: &anyhow::Error| match error.downcast_ref::<PartyError>() {
             Some(error) => error.parting(),
             None if error.is::<NoColumn>() || error.is::<ChangedRows>() => None,
             None => Some(Code::PartyLeft),
         };
-        if let Some(code) = brought.as_ref().err().and_then(parting) {
+        if let Some(code) = data.as_ref().err().and_then(parting) {
             // The other parties need not wait for it; what is wrong with the table counts here.
             let _ = self.leave(job, code).await;
         }
-        brought
+        data
     }
 
     /// Returns what the owner should know before `source` is given to a job, such as a change that may stop
@@ -113,6 +116,15 @@ impl Party {
         manifest: &Manifest,
         source: DataSource,
     ) -> anyhow::Result<Vec<PartyEvent>> {
+        Ok(self.inspect(manifest, source).await?.iter().map(TableFinding::to_event).collect())
+    }
+
+    /// Implements [`Party::preview`].
+    pub(super) async fn inspect(
+        &self,
+        manifest: &Manifest,
+        source: DataSource,
+    ) -> anyhow::Result<Vec<TableFinding>> {
         source.clone().has_columns(self.name(), manifest).await?;
         self.check_scaling(manifest, &source).await?;
         self.check_roles(manifest, &source).await?;
@@ -120,7 +132,7 @@ impl Party {
         Ok(source.read_with(self.name(), manifest, memory).await?.1)
     }
 
-    async fn brought(
+    async fn enter_and_read(
         &self,
         job: Hash,
         manifest: &Manifest,
@@ -134,8 +146,8 @@ impl Party {
         self.check_scaling(manifest, &source).await?;
         self.check_roles(manifest, &source).await?;
         let memory = self.inner.memory(manifest).await?;
-        let (data, notes) = source.read_with(self.name(), manifest, memory).await?;
-        notes.iter().for_each(|note| self.report(note));
+        let (data, findings) = source.read_with(self.name(), manifest, memory).await?;
+        findings.iter().for_each(|finding| self.report(&finding.to_event()));
         Ok(data)
     }
 }
@@ -199,7 +211,8 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
     ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
-        self.read_with(name, manifest, None).await
+        let (data, findings) = self.read_with(name, manifest, None).await?;
+        Ok((data, findings.iter().map(TableFinding::to_event).collect()))
     }
 
     async fn read_with(
@@ -207,7 +220,7 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
         memory: Option<TableMemory>,
-    ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
+    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
         let (name, manifest) = (name.clone(), manifest.clone());
         // Large files take their time, and a signal must not wait for it.
         crate::ports::compute(move || self.fit(&name, &manifest, memory)).await?
@@ -218,7 +231,7 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
         memory: Option<TableMemory>,
-    ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
+    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
         match &manifest.workload {
             Workload::Payments(spec) if spec.network == *name => {
                 let (payments, notes) =
@@ -244,7 +257,8 @@ impl DataSource {
                 memory.into_iter().for_each(|memory| trainer.remember(memory));
                 trainer.check(manifest)?;
                 let losses = notes_of_losses(manifest.workload.schema(), trainer.losses());
-                let notes = notes_of(trainer.notes()).chain(losses);
+                let notes =
+                    trainer.remarks().iter().cloned().map(TableFinding::Remark).chain(losses);
                 let notes = notes.collect();
                 Ok((PartyData::Rounds(Box::new(trainer)), notes))
             }
@@ -289,15 +303,15 @@ impl DataSource {
         table: &Table,
         spec: &VerticalSpec,
         name: &Name,
-    ) -> anyhow::Result<Vec<PartyEvent>> {
-        let own = OwnRows::new(table, spec, name)?;
+    ) -> anyhow::Result<Vec<TableFinding>> {
+        let rows = OwnRows::new(table, spec, name)?;
         let losses = match spec.block(name) {
             Some(block) => losses(table, block).unwrap_or_default(),
             None => Vec::new(),
         };
         refuse_lost(&losses, self.most_lost)?;
         let zeros = spec.identifiers.iter().filter_map(|column| lost_zeros(table, column));
-        let notes = table.notes().iter().cloned().chain(own.notes).chain(zeros);
+        let notes = table.notes().iter().cloned().chain(rows.notes).chain(zeros);
         let notes: Vec<String> = notes.chain(doubt_labels(table, spec, name)).collect();
         Ok(notes_of(&notes).chain(notes_of_losses(None, &losses)).collect())
     }
@@ -328,23 +342,20 @@ fn doubt_labels(table: &Table, spec: &VerticalSpec, name: &Name) -> Option<Strin
     table.doubt(&Column { name: spec.target.clone(), kind })
 }
 
-fn notes_of(notes: &[String]) -> impl Iterator<Item = PartyEvent> {
-    notes.iter().map(|detail| PartyEvent::DataNote { detail: detail.clone() })
+fn notes_of(notes: &[String]) -> impl Iterator<Item = TableFinding> {
+    notes.iter().map(Remark::warning).map(TableFinding::Remark)
 }
 
-/// What is lost, column by column, and of much what may be the reason.
+/// Returns the losses of each column, and a likely reason for each column that loses most values.
 fn notes_of_losses(
     schema: Option<&Schema>,
     losses: &[UnusableValues],
-) -> impl Iterator<Item = PartyEvent> {
-    let much = losses.iter().filter(move |loss| is_mostly_lost(schema, loss));
-    let much = much.map(|loss| PartyEvent::DataNote {
-        detail: format!(
-            "column {}: more than half of the values are lost. {OTHERWISE}",
-            loss.column
-        ),
+) -> impl Iterator<Item = TableFinding> {
+    let much = losses.iter().filter(move |loss| is_mostly_lost(schema, loss)).map(|loss| {
+        let what = format!("more than half of the values are lost. {OTHERWISE}");
+        TableFinding::Remark(Remark::of_column(RemarkKind::ValuesLost, &loss.column, &what))
     });
-    losses.iter().map(PartyEvent::from).chain(much)
+    losses.iter().cloned().map(TableFinding::Loss).chain(much)
 }
 
 #[cfg(test)]

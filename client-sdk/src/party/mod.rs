@@ -42,6 +42,7 @@ mod discovery;
 mod ending;
 mod error;
 mod event;
+pub(crate) mod finding;
 mod holder;
 mod job;
 mod leaving;

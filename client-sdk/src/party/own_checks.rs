@@ -4,11 +4,12 @@ use std::mem::discriminant;
 use std::path::Path;
 
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{LabelCheck, UNREAD_COLUMN, find_scaling_fault};
+use quorate_models::internal::{LabelCheck, find_scaling_fault};
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{ColumnRole, Schema};
 
+use super::finding::TableFinding;
 use super::records::MACHINE;
 use super::{
     DataSource, Party, PartyError, PaymentsFinished, VerticalFinished, VerticalTreesFinished,
@@ -52,6 +53,18 @@ pub async fn find_reversed_labels(
     Ok(off_thread(find).await?)
 }
 
+/// Implements [`Party::preview`].
+///
+/// # Errors
+/// As [`Party::bring`].
+pub async fn inspect_table(
+    party: &Party,
+    manifest: &Manifest,
+    source: DataSource,
+) -> anyhow::Result<Vec<TableFinding>> {
+    party.inspect(manifest, source).await
+}
+
 /// Tells the other parties not to wait for this one. A job that it has begun waits, because its owner can correct the file.
 pub async fn decline_job(party: &Party, job: Hex32) {
     if party.joined().await.is_ok_and(|joined| !joined.contains(&job))
@@ -72,8 +85,7 @@ pub fn describe_lost_rows(trainer: &CsvTrainer) -> Option<String> {
 ///
 /// A faulty export looks like a changed table, and the owner should correct it instead of consenting.
 pub fn blame_unread_column(trainer: &CsvTrainer) -> impl FnOnce(PartyError) -> PartyError + use<> {
-    let unread = trainer.notes().iter().find_map(|note| note.strip_prefix(UNREAD_COLUMN));
-    let unread = unread.map(str::to_owned);
+    let unread = trainer.unread_column().map(str::to_owned);
     move |mut error| {
         if let (PartyError::Refused(why), Some(fault)) = (&mut error, unread)
             && why.code == Code::NoCompanions

@@ -3,23 +3,23 @@
 //! # Security
 //! Only the owner sees these warnings. The party takes part whatever they say.
 
+use quorate_models::internal::{Remark, RemarkKind};
 use quorate_protocols::job::Manifest;
 
 use super::history::{DataSetHistory, HISTORY, Sketches, TableUse, Verdict};
 use super::{CHOICES, TableMemory};
 use crate::payments::civil::format_time;
 
-/// What the warning about rows of another data set contains.
-pub const ALREADY_SUPPLIED: &str = "rows were already supplied as data set";
-
 impl TableMemory {
     pub(super) async fn warn(
         &self,
         job: &Manifest,
-        (history, earlier): (&DataSetHistory, &[Sketches]),
-        (now, used): (&Sketches, &TableUse),
+        history: &DataSetHistory,
+        earlier: &[Sketches],
+        now: &Sketches,
+        used: &TableUse,
         verdict: Verdict,
-    ) -> anyhow::Result<Vec<String>> {
+    ) -> anyhow::Result<Vec<Remark>> {
         let is_lost =
             history.tables.is_empty() && self.guard.is_some_and(|guard| guard.has_earlier_tables);
         let change = match verdict {
@@ -43,13 +43,13 @@ impl TableMemory {
             ),
             _ => None,
         };
-        let mut notes = Vec::from_iter(change);
+        let mut notes = Vec::from_iter(change.map(Remark::warning));
         // The name under which the rows came first is the right one.
         if verdict == Verdict::Large {
             notes.extend(self.warn_of_overlap(now, used).await?);
         }
         if job.workload.judges_model() {
-            notes.extend(warn_of_training((history, earlier), now, used));
+            notes.extend(warn_of_training(history, earlier, now, used).map(Remark::warning));
         }
         Ok(notes)
     }
@@ -59,7 +59,7 @@ impl TableMemory {
         &self,
         now: &Sketches,
         used: &TableUse,
-    ) -> anyhow::Result<Option<String>> {
+    ) -> anyhow::Result<Option<Remark>> {
         let mut found = Vec::new();
         for name in self.store.list_keys(HISTORY, "").await? {
             if name.is_empty() || name == self.data_set {
@@ -71,12 +71,14 @@ impl TableMemory {
             }
         }
         Ok(found.into_iter().max().map(|((shared, rows), other)| {
-            format!(
-                "about {shared} of the {rows} {ALREADY_SUPPLIED} {other:?}, but this job uses data set \
-                 {:?}. The differencing guard does not compare data sets, so subtracting two results can reveal your rows. If \
-                 the name is a mistake, use --data-set {other}",
+            let text = format!(
+                "about {shared} of the {rows} rows were already supplied as data set {other:?}, \
+                 but this job uses data set {:?}. The differencing guard does not compare data \
+                 sets, so subtracting two results can reveal your rows. If the name is a mistake, \
+                 use --data-set {other}",
                 self.data_set
-            )
+            );
+            Remark { kind: RemarkKind::RowsAlreadySupplied, ..Remark::warning(text) }
         }))
     }
 }
@@ -89,7 +91,8 @@ fn count_shared(old: &Sketches, now: &Sketches, used: &TableUse) -> Option<(u64,
 
 /// Returns a warning if an evaluation gets many rows that this party has trained with: they are no test of the model.
 fn warn_of_training(
-    (history, earlier): (&DataSetHistory, &[Sketches]),
+    history: &DataSetHistory,
+    earlier: &[Sketches],
     now: &Sketches,
     used: &TableUse,
 ) -> Option<String> {

@@ -29,7 +29,7 @@ use super::roles::{find_date_column, find_newest, list_dates};
 use super::shards::{RowChoice, ShardTask, ShardedRows};
 use super::table_read::{ReadSummary, TableRead};
 use super::units::doubt_reaches;
-use crate::internal::UNREAD_COLUMN;
+use crate::remark::{Remark, into_texts};
 use crate::table::Table;
 
 /// What a job takes of a table, and what its owner should know of it.
@@ -48,7 +48,7 @@ impl Fitted {
     /// # Errors
     /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
     pub fn new(table: &Table, workload: &Workload, party: &str) -> Result<Self, LearnError> {
-        FittedBlocks::drawn(table, workload, (party, clips_records(workload)))?.join()
+        FittedBlocks::drawn(table, workload, party, clips_records(workload))?.join()
     }
 
     /// As [`Fitted::new`], for a job that may add noise.
@@ -67,6 +67,10 @@ pub struct FittedBlocks {
     pub rows: RowBlocks,
     pub losses: Vec<UnusableValues>,
     pub notes: Vec<String>,
+    /// The `notes` with their kinds.
+    pub remarks: Vec<Remark>,
+    /// The fault of the first column that cannot be read at all.
+    pub unread_column: Option<String>,
     /// The rows whose target is neither missing nor a class, and all rows.
     pub unknown_classes: (usize, usize),
     /// Why the weights or the dates do not fit the job, with the remedy.
@@ -82,13 +86,14 @@ impl FittedBlocks {
     pub fn of_job(table: &Table, job: &Manifest, party: &str) -> Result<Self, LearnError> {
         let workload = &job.workload;
         let has_noise = job.privacy.noise().is_some_and(|noise| noise.unit == Unit::Record);
-        Self::drawn(table, workload, (party, has_noise || clips_records(workload)))
+        Self::drawn(table, workload, party, has_noise || clips_records(workload))
     }
 
     fn drawn(
         table: &Table,
         workload: &Workload,
-        (party, takes_all): (&str, bool),
+        party: &str,
+        takes_all: bool,
     ) -> Result<Self, LearnError> {
         let schema = workload.schema().ok_or(LearnError::State)?;
         let mut read = TableRead::new(table, workload)?;
@@ -107,19 +112,19 @@ impl FittedBlocks {
         }
         let (all, counted, most) =
             (read.summary.rows, read.summary.counted, workload.max_table_rows());
-        let mut notes = list_notes(&read.summary, workload, schema);
+        let mut remarks = list_remarks(&read.summary, workload, schema);
         if takes_all {
-            notes.extend((counted as u64 > most).then(|| {
+            remarks.extend((counted as u64 > most).then(|| {
                 format!(
                     "the table has {counted} usable rows, but the job expects at most {most} (max_rows), so each sum is capped \
                      at the maximum for {most} rows. Ask for a job with a larger max_rows"
                 )
-            }));
+            }).map(Remark::warning));
         } else if all as u64 > most {
             // The same work whether rows count or not.
-            draw_rows(&mut read, (workload, party), &shard_sizes)?;
+            draw_rows(&mut read, workload, party, &shard_sizes)?;
             let taken = read.rows.count();
-            notes.extend((taken < counted).then(|| too_many(taken, counted)));
+            remarks.extend((taken < counted).then(|| Remark::warning(too_many(taken, counted))));
         }
         let date_fault = settle_dates(&mut read, workload)?;
         let TableRead { rows, summary, .. } = read;
@@ -128,7 +133,9 @@ impl FittedBlocks {
         let weight_fault = summary
             .bad_weight
             .map(|fault| format!("rows with a bad weight do not count. The first: {fault}"));
-        Ok(Self { rows, losses, notes, unknown_classes, role_fault: weight_fault.or(date_fault) })
+        let (notes, role_fault) = (into_texts(remarks.clone()), weight_fault.or(date_fault));
+        let unread_column = summary.unread.into_iter().next();
+        Ok(Self { rows, losses, notes, remarks, unread_column, unknown_classes, role_fault })
     }
 }
 
@@ -151,26 +158,30 @@ pub fn check_sharded(workload: &Workload) -> Result<(), LearnError> {
 }
 
 /// Returns what the owner of a table should know before the job draws from its rows.
-fn list_notes(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> Vec<String> {
+fn list_remarks(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> Vec<Remark> {
     let (all, counted, mut notes) = (summary.rows, summary.counted, Vec::new());
     if all == 0 {
         notes.push("the table has no rows, so it contributes nothing to this job".to_owned());
     }
-    notes.extend(summary.unread.iter().map(|fault| format!("{UNREAD_COLUMN}{fault}")));
+    notes.extend(summary.unread.iter().map(|fault| {
+        format!("all values of this column count as missing, because they cannot be read: {fault}")
+    }));
     // Several features can come from one column.
     notes.dedup();
     notes.extend(summary.first_fault.as_ref().map(|first| left_out(all - counted, all, first)));
-    notes.extend(doubt_reaches(schema, summary.reaches.clone(), counted));
+    let mut remarks: Vec<Remark> = notes.into_iter().map(Remark::warning).collect();
+    remarks.extend(doubt_reaches(schema, summary.reaches.clone(), counted));
     if WorkloadKind::from(workload) != WorkloadKind::Stats {
-        notes.extend(doubt_labels(schema, summary.classes));
+        remarks.extend(doubt_labels(schema, summary.classes));
     }
-    notes
+    remarks
 }
 
 /// Keeps only the rows that are drawn of a table above the limit. Its shards, if it has any, have these sizes.
 fn draw_rows(
     read: &mut TableRead,
-    (workload, party): (&Workload, &str),
+    workload: &Workload,
+    party: &str,
     shard_sizes: &[usize],
 ) -> Result<(), LearnError> {
     // The settings can be long, and are hashed once.

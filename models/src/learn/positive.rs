@@ -9,6 +9,7 @@ use quorate_protocols::workload::Schema;
 
 use super::LearnError;
 use super::words::{figure, swap_line};
+use crate::remark::{Remark, RemarkKind};
 use crate::table::{folded, number};
 
 /// Words for a case that a job looks for.
@@ -135,22 +136,25 @@ fn is_case(class: &str, other: &str) -> bool {
 
 /// Returns what to ask the owner of so many rows of each class, if most of them are of the class to find: in nearly all tables
 /// that class is the rarer one. So too if many rows have none of it.
-pub(crate) fn doubt_labels(schema: &Schema, [others, cases]: [u64; 2]) -> Option<String> {
+pub(crate) fn doubt_labels(schema: &Schema, [others, cases]: [u64; 2]) -> Option<Remark> {
     let [other, class] = schema.classes.as_slice() else { return None };
+    let target = &schema.target;
     if cases == 0 && others >= 1000 {
-        let target = &schema.target;
-        return Some(format!(
-            "column {target}: none of {others} rows is of class {class:?}; check that the labels are complete"
-        ));
+        let what = format!(
+            "none of {others} rows is of class {class:?}; check that the labels are complete"
+        );
+        return Some(Remark::of_column(RemarkKind::NoPositiveRows, target, &what));
     }
     let share = cases as f64 / (others + cases).max(1) as f64;
     (share > MOST_ROWS).then(|| {
-        let (target, line) = (&schema.target, swap_line(&schema.target, class, other));
-        format!(
-            "column {target}: {} % of the rows are of class {class:?}, which is the positive class. If your table has the \
-             classes swapped, add this line to your schema file, replacing any line with the same key: {line}",
-            figure(100.0 * share)
-        )
+        let what = format!(
+            "{} % of the rows are of class {class:?}, which is the positive class. If your table \
+             has the classes swapped, add this line to your schema file, replacing any line with \
+             the same key: {}",
+            figure(100.0 * share),
+            swap_line(target, class, other)
+        );
+        Remark::of_column(RemarkKind::MostlyPositiveRows, target, &what)
     })
 }
 

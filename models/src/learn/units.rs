@@ -4,6 +4,7 @@
 use quorate_protocols::workload::{ColumnPart, Schema};
 
 use super::data::Dataset;
+use crate::remark::{Remark, RemarkKind, into_texts};
 
 /// Fewer rows may all be small by chance.
 const LEAST_ROWS: usize = 100;
@@ -18,11 +19,11 @@ pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
         // A missing number is none.
         reaches.iter_mut().zip(row).for_each(|(most, u)| *most = most.max(u.abs()));
     }
-    doubt_reaches(schema, reaches, data.count())
+    into_texts(doubt_reaches(schema, reaches, data.count()))
 }
 
 /// The same for `rows` rows, given the largest magnitude in each numeric column.
-pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> Vec<String> {
+pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> Vec<Remark> {
     let parts = schema.columns.iter().flat_map(|column| {
         column.kind.parts().map(move |part| (&column.name, part)).collect::<Vec<_>>()
     });
@@ -38,13 +39,9 @@ pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> 
         // Around another middle, small numbers are beyond the range.
         *offset == 0.0 && *most > 0.0 && *most < LEAST_REACH
     });
-    let doubt = |((name, _), _): (&(&String, f64), f64)| {
-        format!(
-            "column {name}: all numbers are below a hundredth of the largest values that the model expects. If your file uses a \
-             different unit, declare it in your schema file (`units`)"
-        )
-    };
-    small.map(doubt).collect()
+    let what = "all numbers are below a hundredth of the largest values that the model expects. If \
+                your file uses a different unit, declare it in your schema file (`units`)";
+    small.map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, what)).collect()
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
 use super::column::CellStore;
 use super::{Cell, Dates, OwnColumns, Stamp, Table, TableColumn, dates, name_key};
 use crate::learn::LearnError;
+use crate::remark::{Remark, RemarkKind, into_texts};
 
 /// The cell that is stored for an unreadable timestamp. It is neither a number nor a missing value.
 const UNREADABLE: &str = "unreadable timestamp";
@@ -172,6 +173,13 @@ impl Table {
     /// Returns a warning for each column of times without a zone from which one of a job's `columns` is derived.
     #[must_use]
     pub fn warn_of_local_times(&self, columns: &[Column]) -> Vec<String> {
+        into_texts(self.doubt_local_times(columns))
+    }
+
+    pub(crate) fn doubt_local_times(&self, columns: &[Column]) -> Vec<Remark> {
+        let what = "times without a zone give their hour and weekday as written, but times with a \
+                    zone are converted to UTC. If the training rows have zones, declare the zone \
+                    of these times in your schema file (`zones`)";
         let (mut sources, mut warnings) = (Vec::new(), Vec::new());
         for column in columns {
             let Ok((source, Some(_))) = self.locate(&column.name) else { continue };
@@ -180,11 +188,10 @@ impl Table {
             }
             sources.push(source);
             if self.has_local_times(source) {
-                warnings.push(format!(
-                    "column {}: times without a zone give their hour and weekday as written, but times with a zone \
-                     are converted to UTC. If the training rows have zones, declare the zone of these times in your \
-                     schema file (`zones`)",
-                    self.header[source]
+                warnings.push(Remark::of_column(
+                    RemarkKind::LocalTimes,
+                    &self.header[source],
+                    what,
                 ));
             }
         }

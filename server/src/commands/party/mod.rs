@@ -24,9 +24,9 @@ use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::RowBlocks;
 use quorate_client::internal::{
-    ALREADY_SUPPLIED, SavedModel, WorseModel, blame_unread_column, check_answered, check_counted,
-    check_trained, decline_job, describe_lost_rows, find_reversed_labels, read_table, save_model,
-    write_beside,
+    Remark, RemarkKind, SavedModel, TableFinding, WorseModel, blame_unread_column, check_answered,
+    check_counted, check_trained, decline_job, describe_lost_rows, find_reversed_labels,
+    inspect_table, read_table, save_model, write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
@@ -36,7 +36,6 @@ use quorate_client::party::{
 use quorate_client::ports::compute;
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::SchemaDocument;
-use quorate_client::scoring::OTHERWISE;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{Table, TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
@@ -445,9 +444,9 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         (None, None) => return auto_join::run(&party, &args).await,
     };
     if args.check {
-        let notes = check(&party, job, args.source()?).await?;
+        let findings = check(&party, job, args.source()?).await?;
         // With --job, released versions only warn.
-        return if args.job_title.is_some() { judge_notes(notes, faults) } else { Ok(()) };
+        return if args.job_title.is_some() { judge_findings(findings, faults) } else { Ok(()) };
     }
     consent::takes_one(&args.store, job)?;
     if let Some(why) = reversed {
@@ -463,7 +462,7 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
 }
 
 /// Shows what of the party's data does not fit a job. The other parties do not notice.
-async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<Vec<PartyEvent>> {
+async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<Vec<TableFinding>> {
     let manifest = party.manifest(job.into()).await?;
     party.may_join(&manifest).await?;
     party.warn_of_exact_trees(&manifest);
@@ -475,9 +474,9 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
             describe_trust(authorities)
         );
     }
-    let notes = party.preview(&manifest, source).await?;
-    notes.iter().for_each(|note| party.report(note));
-    if notes.is_empty() {
+    let findings = inspect_table(party, &manifest, source).await?;
+    findings.iter().for_each(|finding| party.report(&finding.to_event()));
+    if findings.is_empty() {
         say!("the data fit the job {:?}", manifest.title);
     } else {
         say!(
@@ -485,17 +484,16 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
             manifest.title
         );
     }
-    Ok(notes)
+    Ok(findings)
 }
 
-/// Turns the `notes` of a dry run and the `faults` of its table into an exit status.
-fn judge_notes(notes: Vec<PartyEvent>, mut faults: Vec<String>) -> anyhow::Result<()> {
-    for note in notes {
-        match note {
-            PartyEvent::DataNote { detail } if detail.contains(ALREADY_SUPPLIED) => {
-                bail!("{detail}. Otherwise, export only the new rows")
-            }
-            PartyEvent::DataNote { detail } if detail.ends_with(OTHERWISE) => faults.push(detail),
+/// Turns the `findings` of a dry run and the `faults` of its table into an exit status.
+fn judge_findings(findings: Vec<TableFinding>, mut faults: Vec<String>) -> anyhow::Result<()> {
+    for finding in findings {
+        let TableFinding::Remark(Remark { kind, text, .. }) = finding else { continue };
+        match kind {
+            RemarkKind::RowsAlreadySupplied => bail!("{text}. Otherwise, export only the new rows"),
+            RemarkKind::ValuesLost => faults.push(text),
             _ => {}
         }
     }
@@ -804,6 +802,17 @@ mod tests {
     struct PartyCommandLine {
         #[command(flatten)]
         args: PartyArgs,
+    }
+
+    #[test]
+    fn the_kind_of_a_remark_decides_the_status_of_a_check() {
+        let needs_review = |kind| {
+            let finding = TableFinding::Remark(Remark::of_column(kind, "age", "any words"));
+            judge_findings(vec![finding], Vec::new()).map_err(|error| error.is::<NeedsReview>())
+        };
+        assert_eq!(needs_review(RemarkKind::ValuesLost), Err(true));
+        assert_eq!(needs_review(RemarkKind::RowsAlreadySupplied), Err(false));
+        assert_eq!(needs_review(RemarkKind::SmallNumbers), Ok(()));
     }
 
     #[test]
