@@ -22,6 +22,7 @@ mod glibc;
 mod invitations;
 mod job_keys;
 mod login;
+mod messages;
 mod monthly;
 mod operations;
 mod own_rows;

@@ -3,6 +3,7 @@
 pub mod access_args;
 pub mod client;
 pub mod help;
+pub mod messages;
 pub mod operator_args;
 pub mod process;
 pub mod serve;
@@ -14,6 +15,7 @@ use std::process::ExitCode;
 use clap::Args;
 use quorate_runtime::transport::use_proxy;
 
+use self::messages::{MessageLevel, tell};
 use crate::http::observe::{LogFormat, init_logs};
 
 /// The version and the commit of this build.
@@ -111,7 +113,7 @@ pub fn try_write_line(text: std::fmt::Arguments<'_>) -> std::io::Result<()> {
 /// Implements [`say!`].
 pub fn write_line(text: std::fmt::Arguments<'_>) {
     if let Err(error) = try_write_line(text) {
-        eprintln!("error: cannot write to standard output: {error}");
+        tell(MessageLevel::Error, format_args!("cannot write to standard output: {error}"));
         std::process::exit(1);
     }
 }

@@ -1,13 +1,13 @@
 //! What both programs do around their command: the allocator, the threads and the exit status.
 
 use std::ffi::OsString;
-use std::io::Write as _;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
 use super::ExitStatus;
+use super::messages::{MessageLevel, is_json, take_json_flag, tell};
 use crate::http::observe::end_logs;
 
 /// How long short work on other threads, such as writing a file, may take once the command is done.
@@ -71,12 +71,20 @@ pub fn parse<T: clap::Parser>(
     describe: fn() -> clap::Command,
 ) -> T {
     keep_chunks();
-    let line = expand(std::env::args_os().collect()).unwrap_or_else(|error| {
-        say(format_args!("{error:#}"));
+    let mut line = std::env::args_os().collect();
+    take_json_flag(&mut line);
+    let line = expand(line).unwrap_or_else(|error| {
+        tell(MessageLevel::Error, format_args!("{error:#}"));
         std::process::exit(ExitStatus::Usage as i32)
     });
     T::try_parse_from(&line).unwrap_or_else(|error| {
-        describe().try_get_matches_from(&line).err().unwrap_or(error).exit()
+        let error = describe().try_get_matches_from(&line).err().unwrap_or(error);
+        if is_json() && error.use_stderr() {
+            // clap renders no error without its own prefix.
+            tell(MessageLevel::Error, error.render().to_string().trim_start_matches("error: "));
+            std::process::exit(error.exit_code());
+        }
+        error.exit()
     })
 }
 
@@ -96,7 +104,7 @@ pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -
     let runtime = match threads.enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            say(format_args!("cannot start the worker threads: {error}"));
+            tell(MessageLevel::Error, format_args!("cannot start the worker threads: {error}"));
             return ExitStatus::Failure.into();
         }
     };
@@ -108,16 +116,11 @@ pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -
     match done {
         Ok(()) => ExitStatus::Success.into(),
         Err(error) => {
-            say(format_args!("{error:#}"));
+            tell(MessageLevel::Error, format_args!("{error:#}"));
             match error.is::<NeedsReview>() {
                 true => NeedsReview::STATUS.into(),
                 false => ExitStatus::Failure.into(),
             }
         }
     }
-}
-
-/// Tells an error, if anybody can hear it: standard error may be a full disk or a program that has ended.
-fn say(error: std::fmt::Arguments<'_>) {
-    let _ = writeln!(std::io::stderr(), "error: {error}");
 }

@@ -13,6 +13,7 @@ use quorate_protocols::policy::Mechanism;
 use quorate_protocols::policy::noise::round_scale;
 use quorate_protocols::workload::Purpose;
 use quorate_runtime::service::Service;
+use quorate_service::commands::messages::{MessageLevel, tell};
 use quorate_service::say;
 use serde_json::{Value, json};
 
@@ -90,11 +91,12 @@ pub(super) async fn result(
         let place = write(out, job.job, printed.to_string().as_bytes())
             .with_context(|| format!("cannot write {}", out.display()))?;
         if place != out {
-            eprintln!(
-                "note: {} keeps its model; the result of this job is in {}",
+            let text = format!(
+                "{} keeps its model; the result of this job is in {}",
                 out.display(),
                 place.display()
             );
+            tell(MessageLevel::Note, text);
         }
     }
     if let Some(next) = next {

@@ -23,6 +23,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Purpose;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::service;
+use quorate_service::commands::messages::{MessageLevel, tell};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
 use serde_json::json;
@@ -170,12 +171,13 @@ fn plan_retraining(
         ),
         (_, Some(noisy)) => {
             let why = if is_allowed { String::new() } else { format!("{why}. ") };
-            eprintln!(
-                "note: {why}This job adds noise that hides a whole party, so it needs no consent. It spends epsilon {} of \
+            let note = format!(
+                "{why}This job adds noise that hides a whole party, so it needs no consent. It spends epsilon {} of \
                  each party's privacy budget. With few parties its model is much less accurate, so evaluate it before you use \
                  it. {ways}",
                 NoisyRetraining::EPSILON
             );
+            tell(MessageLevel::Note, note);
             noisy.into_job(&title, parties, Name::new(BUDGET_NAME)?)
         }
     };
@@ -226,12 +228,13 @@ pub(super) async fn unlearn(
             told["hidden"] = json!(found.hidden);
             let document = model.document(None)?;
             write(&args.out, &serde_json::to_string(&document)?)?;
-            eprintln!(
-                "note: the loss on these rows rose from {:.2} to {:.2}. Anyone with this model and the joint model can estimate \
+            let note = format!(
+                "the loss on these rows rose from {:.2} to {:.2}. Anyone with this model and the joint model can estimate \
                  the last local weights of {party}, with an error of {:.1} times its own contribution. Share the model only if \
                  you accept that, or add --noise. The column means still include all parties",
                 found.losses[0], found.losses[1], found.hidden
             );
+            tell(MessageLevel::Note, note);
             format!(
                 "quorate job create --from {} --parties {parties} --rounds 2",
                 args.out.display()
@@ -272,11 +275,12 @@ pub(super) async fn unlearn(
     told["consent"] = json!(consent);
     told["needs_consent"] = json!(needs_consent);
     if needs_consent {
-        eprintln!(
-            "note: {}. Its owner consents with `quorate party agree --store STORE`. Alternatively, all remaining parties can \
+        let note = format!(
+            "{}. Its owner consents with `quorate party agree --store STORE`. Alternatively, all remaining parties can \
              take part with new rows (--data-set NAME)",
             explain_consent(party, consent)
         );
+        tell(MessageLevel::Note, note);
     }
     if json {
         say!("{told}");
@@ -314,7 +318,7 @@ async fn forgotten(
     let table = Table::read_with(file, &args.table.options())?;
     let rows: Vec<usize> = (0..table.rows()).collect();
     let (data, losses) = Dataset::of_job(&table, workload, &rows)?;
-    losses.iter().for_each(|loss| eprintln!("warning: {loss}"));
+    losses.iter().for_each(|loss| tell(MessageLevel::Warning, loss));
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).context("no randomness")?;
     let taught = Taught { round: *round, before: &before, after: &model.state, rows: sum.rows };

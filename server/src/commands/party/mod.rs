@@ -15,7 +15,6 @@ mod screen;
 mod throttle;
 mod trees;
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -44,6 +43,7 @@ use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
 use quorate_runtime::store::StoreOptions;
+use quorate_service::commands::messages::{MessageLevel, tell};
 use quorate_service::commands::operator_args::{AGGREGATOR, Operator};
 use quorate_service::commands::process::NeedsReview;
 use quorate_service::commands::serve::parse_name;
@@ -364,8 +364,7 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
     };
     end_logs();
     if let Some(error) = error {
-        // Standard error may be closed.
-        let _ = writeln!(std::io::stderr(), "error: {error}");
+        tell(MessageLevel::Error, error);
     }
     std::process::exit(status)
 }

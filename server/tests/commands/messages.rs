@@ -1,0 +1,17 @@
+//! The typed messages that `quorate train` and the Python package read from a child process.
+
+use super::*;
+
+#[test]
+fn an_error_is_one_json_object_if_the_parent_asks() {
+    let testbed = Testbed::new(PROGRAM);
+    for (arguments, status) in [("card lost.json", 1), ("card --no-such-flag", 2)] {
+        let run = |flag| testbed.command(&format!("{flag}{arguments}")).output().unwrap();
+        let (plain, typed) = (run(""), run("--json-messages "));
+        assert_eq!([plain.status.code(), typed.status.code()], [Some(status); 2]);
+        let message: Value = serde_json::from_slice(&typed.stderr).unwrap();
+        assert_eq!(message["level"], "error");
+        let said = format!("error: {}", message["text"].as_str().unwrap());
+        assert_eq!(said.trim_end(), text(&plain.stderr).trim_end());
+    }
+}
