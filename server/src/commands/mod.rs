@@ -24,6 +24,7 @@ mod model;
 mod output_file;
 mod party;
 mod predict;
+mod remarks;
 mod rotation;
 mod rows;
 mod schema;

@@ -4,12 +4,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
-use quorate_client::learn::data::{Dataset, Hints, LeftOut, Table};
+use quorate_client::internal::{
+    JoinedSchemas, OmittedColumn, Remark, RemarkKind, infer_schema_file, join_schema_files,
+};
+use quorate_client::learn::data::{Dataset, Hints, Table};
 use quorate_client::learn::train::features::draft_scaling;
-use quorate_client::schema_file::{PartySchema, SchemaCheck, SchemaDocument};
+use quorate_client::schema_file::{Conflict, PartySchema, SchemaDocument};
+use quorate_client::table::ReadOptions;
 use quorate_client::table::args::TableArgs;
 use quorate_service::say;
 use serde_json::json;
+
+use super::remarks::print_remark;
 
 /// Arguments of `quorate schema`.
 #[derive(Debug, Args)]
@@ -28,25 +34,11 @@ enum SchemaAction {
         /// Column to predict. In a vertical job, only the label holder sets it.
         #[arg(long, value_name = "COLUMN")]
         target: Option<String>,
-        /// Positive class of a target with two values. The default is the value that means fraud, default or yes, or
-        /// else the rarer value.
-        #[arg(long, value_name = "CLASS", requires = "target")]
-        positive: Option<String>,
-        /// Column with the number of rows for which each row stands, such as 20 if one in twenty was kept. It is no feature.
-        #[arg(long, value_name = "COLUMN", requires = "target", conflicts_with = "identifiers")]
-        weight: Option<String>,
         /// Column that identifies a row in a vertical job. Can be repeated.
-        #[arg(long = "identifier", value_name = "COLUMN")]
+        #[arg(long = "identifier", value_name = "COLUMN", conflicts_with = "weight")]
         identifiers: Vec<String>,
-        /// Columns that hold category codes rather than amounts.
-        #[arg(long, value_name = "A,B", value_delimiter = ',')]
-        categorical: Vec<String>,
-        /// Columns to omit.
-        #[arg(long, value_name = "A,B", value_delimiter = ',')]
-        ignore: Vec<String>,
-        /// Columns to keep even though their values seem to identify people or accounts.
-        #[arg(long, value_name = "A,B", value_delimiter = ',')]
-        keep: Vec<String>,
+        #[command(flatten)]
+        columns: ColumnFlags,
         /// Output as a JSON object with the keys `schema` and `notes`.
         #[arg(long)]
         json: bool,
@@ -79,70 +71,103 @@ enum SchemaAction {
     },
 }
 
+/// The flags that describe a table's columns, which `quorate train` shares.
+#[derive(Clone, Debug, Args)]
+pub(super) struct ColumnFlags {
+    /// Positive class of a target with two values. The default is the value that means fraud,
+    /// default or yes, or else the rarer value.
+    #[arg(long, value_name = "CLASS", requires = "target")]
+    positive: Option<String>,
+    /// Column with the number of rows for which each row stands, such as 20 if one in twenty was
+    /// kept. It is no feature.
+    #[arg(long, value_name = "COLUMN", requires = "target")]
+    weight: Option<String>,
+    /// Columns that hold category codes rather than amounts.
+    #[arg(long, value_name = "A,B", value_delimiter = ',')]
+    categorical: Vec<String>,
+    /// Columns to omit.
+    #[arg(long, value_name = "A,B", value_delimiter = ',')]
+    ignore: Vec<String>,
+    /// Columns to keep even though their values seem to identify people or accounts.
+    #[arg(long, value_name = "A,B", value_delimiter = ',')]
+    keep: Vec<String>,
+}
+
+/// The schema of one table, and what its owner should know.
+pub(super) struct InferredSchema {
+    pub(super) schema: SchemaDocument,
+    /// These can quote cells, rare classes and line numbers, so only the owner may see them.
+    pub(super) warnings: Vec<Remark>,
+    /// The warnings about columns that are no features, which may be sent with the schema.
+    pub(super) omissions: Vec<Remark>,
+    /// What was decided about the target.
+    pub(super) notes: Vec<Remark>,
+}
+
+/// Reads a table and infers its schema.
+pub(super) fn infer(
+    file: &Path,
+    options: ReadOptions,
+    target: Option<&str>,
+    identifiers: &[String],
+    flags: &ColumnFlags,
+) -> anyhow::Result<InferredSchema> {
+    let ColumnFlags { positive, weight, categorical, ignore, keep } = flags;
+    let ignored = ignore.iter().chain(weight).cloned().collect();
+    let hints = Hints { categorical: categorical.clone(), ignored };
+    let options = PartySchema::prepare_reading(options, target, identifiers, &hints);
+    let table = Table::read_with(file, &options)?;
+    let (mut schema, report) = infer_schema_file(&table, target, identifiers, &hints, keep)?;
+    if let Some(positive) = positive {
+        schema.file = schema.file.finding(positive)?;
+    }
+    weight.iter().try_for_each(|name| schema.declare_weight(&table, name))?;
+    Ok(InferredSchema {
+        warnings: table.notes().iter().map(Remark::warning).chain(report.remarks).collect(),
+        omissions: report.omitted.iter().map(OmittedColumn::to_remark).collect(),
+        notes: target.and_then(|target| describe_target(&schema, target)).into_iter().collect(),
+        schema,
+    })
+}
+
+fn describe_target(schema: &SchemaDocument, target: &str) -> Option<Remark> {
+    if let (Some(class), [other, _]) = (&schema.file.positive, schema.file.classes.as_slice()) {
+        let text = format!(
+            "{class:?} is the positive class; to use {other:?}, set positive = {other:?} in the \
+             schema file"
+        );
+        return Some(Remark::note(text).about(RemarkKind::PositiveClass, target));
+    }
+    let text = format!(
+        "{target} is a number, so a job trains a regression; if it holds classes, add \
+         --categorical {target}"
+    );
+    schema.real_target().map(|_| Remark::note(text).about(RemarkKind::NumericTarget, target))
+}
+
 /// Runs the command.
 ///
 /// # Errors
 /// When a file can't be used, or files contradict each other.
 pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
     match args.action {
-        SchemaAction::Infer {
-            file,
-            target,
-            positive,
-            weight,
-            identifiers,
-            categorical,
-            ignore,
-            keep,
-            json,
-            table,
-        } => {
+        SchemaAction::Infer { file, target, identifiers, columns, json, table } => {
             ensure!(
                 target.is_some() || !identifiers.is_empty(),
-                "specify the column to predict (--target), or for a vertical job the column that identifies a \
-                 row (--identifier)"
+                "specify the column to predict (--target), or for a vertical job the column that \
+                 identifies a row (--identifier)"
             );
-            let hints =
-                Hints { categorical, ignored: ignore.into_iter().chain(weight.clone()).collect() };
-            let options = PartySchema::prepare_reading(
-                table.options(),
-                target.as_deref(),
-                &identifiers,
-                &hints,
-            );
-            let table = Table::read_with(&file, &options)?;
-            let (mut schema, left_out, notes) =
-                SchemaDocument::infer(&table, target.as_deref(), &identifiers, &hints, &keep)?;
-            if let Some(positive) = &positive {
-                schema.file = schema.file.finding(positive)?;
-            }
-            weight.iter().try_for_each(|name| schema.declare_weight(&table, name))?;
-            let left_out: Vec<String> = left_out
-                .into_iter()
-                .map(|LeftOut { column, why }| format!("column {column} is left out: {why}"))
-                .collect();
-            // These notes can quote cells, rare classes and line numbers, so only the table's owner may see them.
-            table.notes().iter().chain(&notes).for_each(|note| eprintln!("warning: {note}"));
+            let InferredSchema { schema, warnings, omissions, notes } =
+                infer(&file, table.options(), target.as_deref(), &identifiers, &columns)?;
+            warnings.into_iter().for_each(print_remark);
             if json {
-                say!("{}", json!({ "schema": schema.to_json(), "notes": left_out }));
+                let omissions: Vec<&String> = omissions.iter().map(|remark| &remark.text).collect();
+                say!("{}", json!({ "schema": schema.to_json(), "notes": omissions }));
                 return Ok(());
             }
-            left_out.iter().for_each(|note| eprintln!("warning: {note}"));
-            if let (Some(class), [other, _]) =
-                (&schema.file.positive, schema.file.classes.as_slice())
-            {
-                eprintln!(
-                    "note: {class:?} is the positive class; to use {other:?}, set positive = {other:?} in the \
-                     schema file"
-                );
-            }
-            if let (Some(_), Some(target)) = (schema.real_target(), &target) {
-                eprintln!(
-                    "note: {target} is a number, so a job trains a regression; if it holds classes, add --categorical {target}"
-                );
-            }
-            let about = "Ranges and frequent values of the columns, without any single row. `quorate schema check` merges \
-             the files of several parties.";
+            omissions.into_iter().chain(notes).for_each(print_remark);
+            let about = "Ranges and frequent values of the columns, without any single row. \
+                         `quorate schema check` merges the files of several parties.";
             say!("{}", schema.text(&[about.to_owned()]).trim_end());
             Ok(())
         }
@@ -167,14 +192,20 @@ fn print_scaling(table: &Table, schema: &Path, json: bool) -> anyhow::Result<()>
         return Ok(());
     }
     say!("[scaling]");
-    for (name, own) in &scaling {
+    for (name, column) in &scaling {
         // A JSON string is also a quoted key in TOML.
-        say!("{} = {{ mean = {:?}, deviation = {:?} }}", json!(name), own.mean, own.deviation);
+        say!(
+            "{} = {{ mean = {:?}, deviation = {:?} }}",
+            json!(name),
+            column.mean,
+            column.deviation
+        );
     }
     Ok(())
 }
 
-fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
+/// Reads schema files, each named after its party, and joins them.
+pub(super) fn join(files: &[PathBuf]) -> anyhow::Result<JoinedSchemas> {
     let mut schemas = Vec::new();
     for path in files {
         let is_shared =
@@ -190,14 +221,30 @@ fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
         );
         schemas.push((name, file));
     }
-    let SchemaCheck { agreed, warnings, notes, .. } = SchemaDocument::join(&schemas);
-    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    Ok(join_schema_files(&schemas))
+}
+
+/// Returns a conflict and its remedy, on two lines.
+pub(super) fn describe_conflict(conflict: &Conflict) -> String {
+    let Conflict { column, parties, what, line } = conflict;
+    let parties = parties.join(", ");
+    format!("{parties}: column {column}: {what}\n  add to {parties}.toml: {line}")
+}
+
+pub(super) fn summarise_conflicts(conflicts: &[Conflict]) -> String {
+    format!("the files differ in {} points; add the lines and check again", conflicts.len())
+}
+
+fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
+    let JoinedSchemas { agreed, warnings, notes } = join(files)?;
+    warnings.into_iter().for_each(print_remark);
     match agreed {
         Ok(schema) => {
-            notes.iter().for_each(|note| eprintln!("note: {note}"));
-            let parties = schemas.len();
+            notes.into_iter().for_each(print_remark);
+            let parties = files.len();
             let about = format!(
-                "Agreed by {parties} parties; `quorate job create --train FILE --parties {parties}` trains on it."
+                "Agreed by {parties} parties; `quorate job create --train FILE --parties \
+                 {parties}` trains on it."
             );
             say!("{}", schema.text(&[about]).trim_end());
             Ok(())
@@ -206,12 +253,8 @@ fn check(files: &[PathBuf], json: bool) -> anyhow::Result<()> {
             if json {
                 say!("{}", serde_json::to_string(&conflicts)?);
             }
-            for conflict in &conflicts {
-                let parties = conflict.parties.join(", ");
-                eprintln!("{parties}: column {}: {}", conflict.column, conflict.what);
-                eprintln!("  add to {parties}.toml: {}", conflict.line);
-            }
-            bail!("the files differ in {} points; add the lines and check again", conflicts.len())
+            conflicts.iter().for_each(|conflict| eprintln!("{}", describe_conflict(conflict)));
+            bail!(summarise_conflicts(&conflicts))
         }
     }
 }
