@@ -67,7 +67,9 @@ impl JobDraft {
                 -1 => roles.push((name, ColumnRole::Decreasing)),
                 0 => {}
                 _ => {
-                    return Err(reject(format!("monotone: {name:?} is {direction}; write 1 or -1")));
+                    return Err(reject(format!(
+                        "monotone: {name:?} is {direction}; write 1 or -1"
+                    )));
                 }
             }
         }

@@ -10,7 +10,7 @@ use quorate_client::api::{
     AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobOutcome, JobStatus, ListedAuthority,
     ServiceFeatures,
 };
-use quorate_client::internal::{Job, JobDraft, Services, to_request};
+use quorate_client::internal::{Job, JobDraft, Remark, Services, to_request};
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
@@ -28,7 +28,9 @@ use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
 
 use super::from_schema::{self, JobFlags};
+use super::training_flags::TrainingFlags;
 use super::{asked, budget, outcome_text};
+use crate::commands::remarks::{RemarkSink, print_remark};
 
 /// Patience with an authority, which this machine may not be allowed to reach.
 const AUTHORITY_PATIENCE: Duration = Duration::from_secs(2);
@@ -38,7 +40,7 @@ const MAX_SKEW_MS: u64 = 30_000;
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// Arguments of `quorate job create`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(super) struct CreateArgs {
     #[arg(
         help = file_help(),
@@ -135,7 +137,7 @@ fn file_help() -> String {
 }
 
 /// Flags that set the job key of the same name, also in a job that comes from a file.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 struct JobKeyArgs {
     /// Time that parties have to compute and submit in a round, in seconds. The default is 600.
     #[arg(long, value_name = "SECONDS")]
@@ -166,6 +168,29 @@ impl JobKeyArgs {
 }
 
 pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> anyhow::Result<()> {
+    let created = create_job(client, args, &mut print_remark).await?;
+    announce(client, json, &created).await
+}
+
+/// Creates the job of `quorate job create --train SCHEMA --parties PARTIES`, and returns its id.
+pub(in crate::commands) async fn create_training(
+    client: &Service,
+    schema: PathBuf,
+    parties: u32,
+    flags: TrainingFlags,
+    tell: &mut RemarkSink<'_>,
+) -> anyhow::Result<Hex32> {
+    let mut settings = JobFlags::of_parties(parties, None);
+    settings.training = flags;
+    let args = CreateArgs { train: Some(schema), settings, ..CreateArgs::default() };
+    Ok(create_job(client, &args, tell).await?.job)
+}
+
+async fn create_job(
+    client: &Service,
+    args: &CreateArgs,
+    tell: &mut RemarkSink<'_>,
+) -> anyhow::Result<JobCreated> {
     ensure!(
         args.by.is_empty() || args.stats.is_some() || !args.evaluate.is_empty(),
         "--by requires --stats or --evaluate"
@@ -190,7 +215,7 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
             }
             draft
         }
-        (None, Some(schema), _) => from_schema::training(schema, &args.settings)?,
+        (None, Some(schema), _) => from_schema::training(schema, &args.settings, tell)?,
         (None, None, Some(model)) => {
             if model.workload.is_robust() {
                 eprintln!(
@@ -246,12 +271,12 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
     if let (Some(_), None, Workload::Boost(trees)) =
         (&args.train, args.settings.training.max_rows, job.workload())
     {
-        from_schema::note_row_limit(trees.max_rows, job.max_parties());
+        from_schema::note_row_limit(trees.max_rows, job.max_parties(), tell);
     }
     let exact_note = job.warn_of_exact_trees();
-    submit(client, json, job, earlier.as_ref(), is_current).await?;
-    exact_note.iter().for_each(|note| eprintln!("note: {note}"));
-    Ok(())
+    let created = post(client, job, earlier.as_ref(), is_current, tell).await?;
+    exact_note.into_iter().for_each(|note| tell(Remark::note(note)));
+    Ok(created)
 }
 
 /// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if there is one.
@@ -263,29 +288,50 @@ pub(in crate::commands) async fn submit(
     earlier: Option<&ModelFile>,
     limits_labels: bool,
 ) -> anyhow::Result<Hex32> {
+    let created = post(client, job, earlier, limits_labels, &mut print_remark).await?;
+    announce(client, json, &created).await?;
+    Ok(created.job)
+}
+
+async fn post(
+    client: &Service,
+    job: Job,
+    earlier: Option<&ModelFile>,
+    limits_labels: bool,
+    tell: &mut RemarkSink<'_>,
+) -> anyhow::Result<JobCreated> {
     // Before the schema leaves this machine.
     job.check_values()?;
     let body = serde_json::to_vec(&to_request(job.clone()))?;
-    preflight(client, job, limits_labels).await?;
+    preflight(client, job, limits_labels, tell).await?;
     let path = earlier.map_or_else(
         || "/v1/jobs".to_owned(),
         |model| format!("/v1/jobs?earlier_job={}&earlier_model={}", model.job, model.hash()),
     );
-    let created: JobCreated = client.post(&path, body).await?;
+    Ok(client.post(&path, body).await?)
+}
+
+/// Prints the id of a new job, and what it waits for.
+async fn announce(client: &Service, json: bool, created: &JobCreated) -> anyhow::Result<()> {
     if json {
-        say!("{}", serde_json::to_string(&created)?);
+        say!("{}", serde_json::to_string(created)?);
     } else {
         say!("{}", created.job);
     }
     follow(client, created.job).await;
-    Ok(created.job)
+    Ok(())
 }
 
 /// Warns of what the authorities will not go along with.
 ///
 /// # Errors
 /// When the budget of the job's data has no room for a single round.
-async fn preflight(client: &Service, job: Job, limits_labels: bool) -> anyhow::Result<()> {
+async fn preflight(
+    client: &Service,
+    job: Job,
+    limits_labels: bool,
+    tell: &mut RemarkSink<'_>,
+) -> anyhow::Result<()> {
     let sent = now_ms();
     // Whatever fails here, the creation itself says better.
     let Ok(info) = client.json::<AggregatorInfo>("/v1/aggregator").await else {
@@ -304,7 +350,7 @@ async fn preflight(client: &Service, job: Job, limits_labels: bool) -> anyhow::R
     };
     let warnings = [manifest.warn_of_unproved_bound(), manifest.warn_of_undeclared_scaling()];
     for warning in warnings.into_iter().flatten() {
-        eprintln!("warning: {warning}");
+        tell(Remark::warning(warning));
     }
     asked::foretell(client, &manifest).await;
     let looks = info.authorities.iter().map(|listed| async {
@@ -320,7 +366,7 @@ async fn preflight(client: &Service, job: Job, limits_labels: bool) -> anyhow::R
     });
     let found = join_all(looks).await;
     for warning in found.iter().flat_map(|found| &found.warnings) {
-        eprintln!("warning: {warning}");
+        tell(Remark::warning(warning));
     }
     match found.into_iter().find_map(|found| found.hopeless) {
         Some(why) => bail!(why),

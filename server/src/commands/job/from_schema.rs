@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::JobSpec;
-use quorate_client::internal::JobDraft;
+use quorate_client::internal::{JobDraft, Remark};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::boost::with_real_target;
 use quorate_client::learn::continued::continued;
@@ -24,6 +24,7 @@ use quorate_protocols::workload::{
 };
 
 use super::training_flags::TrainingFlags;
+use crate::commands::remarks::{RemarkSink, print_remark};
 
 /// Rows of one party that a vertical job without a file allows.
 const MAX_ROWS: u64 = 1 << 20;
@@ -37,7 +38,7 @@ const TREES_ARE_BETTER: &str = "the job trains boosted trees, which usually dete
     regression (--model logistic)";
 
 /// Settings of a job without a file.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(in crate::commands) struct JobFlags {
     /// Number of parties (with --train, --stats, --evaluate or --audit).
     #[arg(long, conflicts_with_all = ["file", "vertical"])]
@@ -92,7 +93,7 @@ impl JobFlags {
     }
 
     /// The model of a training. If none is named, a note says which one it is and why.
-    fn trained(&self) -> &str {
+    fn trained(&self, tell: &mut RemarkSink<'_>) -> &str {
         if let Some(model) = &self.training.model {
             return model;
         }
@@ -107,7 +108,7 @@ impl JobFlags {
                 "the job trains a logistic regression, because boosted trees do not support --groups",
             ),
         };
-        eprintln!("note: {why}");
+        tell(Remark::note(why));
         model
     }
 
@@ -121,12 +122,17 @@ impl JobFlags {
     }
 
     /// Applies `--max-rows`. Without the flag, prints a limit that a table can reach.
-    fn limit_rows(&self, workload: Workload, parties: u32) -> anyhow::Result<Workload> {
+    fn limit_rows(
+        &self,
+        workload: Workload,
+        parties: u32,
+        tell: &mut RemarkSink<'_>,
+    ) -> anyhow::Result<Workload> {
         let Some(rows) = self.training.max_rows else {
             // New trees get their limit later, when their kind is known.
             let is_new = workload.has_boosted_trees() && workload.continued().is_none();
             if self.tune || !is_new {
-                note_row_limit(workload.max_table_rows(), parties);
+                note_row_limit(workload.max_table_rows(), parties, tell);
             }
             return Ok(workload);
         };
@@ -136,7 +142,7 @@ impl JobFlags {
     /// A job that looks at a finished model.
     fn check_of(&self, title: &str, workload: Workload) -> anyhow::Result<JobSpec> {
         let parties = self.wish()?.parties;
-        let workload = self.limit_rows(workload, parties)?;
+        let workload = self.limit_rows(workload, parties, &mut print_remark)?;
         let job = JobSpec::of_workload(self.title.as_deref().unwrap_or(title), parties, workload);
         Ok(JobSpec { quorum: self.quorum.unwrap_or(parties), ..job })
     }
@@ -157,11 +163,11 @@ impl JobFlags {
 }
 
 /// Prints the limit of each party's rows, if a real table can reach it.
-pub(super) fn note_row_limit(rows: u64, parties: u32) {
+pub(super) fn note_row_limit(rows: u64, parties: u32, tell: &mut RemarkSink<'_>) {
     if rows.saturating_mul(parties.into()) < ALL_ROWS / 2 {
-        eprintln!(
-            "note: tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
-        );
+        tell(Remark::note(format!(
+            "tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
+        )));
     }
 }
 
@@ -169,14 +175,18 @@ pub(super) fn note_row_limit(rows: u64, parties: u32) {
 ///
 /// # Errors
 /// When the file is no schema or has no target.
-pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobDraft> {
-    let schema = with_target(file)?;
+pub(super) fn training(
+    file: &Path,
+    settings: &JobFlags,
+    tell: &mut RemarkSink<'_>,
+) -> anyhow::Result<JobDraft> {
+    let schema = with_target(file, tell)?;
     let (request, title) = (settings.wish()?, settings.title(&schema.target));
-    let model = settings.trained();
+    let model = settings.trained(tell);
     let usual = USUAL.iter().find(|usual| usual.name == model).context("unknown model")?;
     let workload = (usual.workload)(schema, &request);
     let workload = with_real_target(workload, SchemaDocument::read(file)?.real_target())?;
-    let workload = settings.limit_rows(workload, request.parties)?;
+    let workload = settings.limit_rows(workload, request.parties, tell)?;
     let TrainingFlags { rounds, max_rows, .. } = settings.training;
     let chosen: Vec<_> =
         [rounds.map(|_| "trees"), max_rows.map(|_| "max_rows")].into_iter().flatten().collect();
@@ -185,10 +195,10 @@ pub(super) fn training(file: &Path, settings: &JobFlags) -> anyhow::Result<JobDr
 }
 
 /// The schema in a file, with a note about the class that the job looks for.
-fn with_target(file: &Path) -> anyhow::Result<Schema> {
+fn with_target(file: &Path, tell: &mut RemarkSink<'_>) -> anyhow::Result<Schema> {
     let found = PartySchema::read(file)?.to_schema();
     let (schema, positive) = found.with_context(|| format!("cannot use {}", file.display()))?;
-    positive.iter().for_each(|positive| eprintln!("note: {positive}"));
+    positive.iter().for_each(|positive| tell(Remark::note(positive.to_string())));
     Ok(schema)
 }
 
@@ -200,7 +210,11 @@ pub(super) fn next(model: &ModelFile, settings: &JobFlags) -> anyhow::Result<Job
     let before = model.history.last().map_or(0, |round| round.members.len());
     let parties = settings.parties.map_or_else(|| u32::try_from(before), Ok)?;
     let title = settings.title.clone().unwrap_or_else(|| model.title.clone());
-    let workload = settings.limit_rows(continued(model, settings.training.rounds)?, parties)?;
+    let workload = settings.limit_rows(
+        continued(model, settings.training.rounds)?,
+        parties,
+        &mut print_remark,
+    )?;
     let job = JobSpec::of_workload(&title, parties, workload);
     Ok(JobSpec { quorum: settings.quorum.unwrap_or(parties), ..job })
 }
@@ -241,7 +255,7 @@ pub(super) fn statistics(
     // Statistics describe the rows as they are.
     columns.retain(|column| column.role().is_none());
     let workload = (STATISTICS.workload)(Schema { columns, target, classes }, &request);
-    let workload = settings.limit_rows(workload, request.parties)?;
+    let workload = settings.limit_rows(workload, request.parties, &mut print_remark)?;
     let quorum = settings.quorum.unwrap_or(request.parties);
     Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, request.parties, workload) })
 }
@@ -267,7 +281,7 @@ pub(super) fn evaluation(
             (workload, model.file.title, known)
         }
         Some(score) => {
-            let schema = with_target(file)?;
+            let schema = with_target(file, &mut print_remark)?;
             (apart.of_scores(schema, score)?, score.to_owned(), None)
         }
     };
@@ -423,6 +437,6 @@ pub(super) fn vertical(
         VerticalModel::Boost(trees) => spec.with_trees(trees),
         _ => spec,
     };
-    let workload = settings.limit_rows(Workload::Vertical(spec), parties)?;
+    let workload = settings.limit_rows(Workload::Vertical(spec), parties, &mut print_remark)?;
     Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, parties, workload) })
 }
