@@ -12,6 +12,7 @@ pub use quorate_models::internal::{
 pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 
+pub use crate::party::data::list_findings;
 pub use crate::party::finding::TableFinding;
 pub use crate::party::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained, decline_job,

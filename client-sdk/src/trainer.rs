@@ -263,6 +263,11 @@ impl CsvTrainer {
         &self.remarks
     }
 
+    /// Returns the schema of the job for which the rows were read.
+    pub(crate) fn schema(&self) -> Option<&Schema> {
+        self.rows.as_ref()?.workload.schema()
+    }
+
     fn set_remarks(&mut self, remarks: Vec<Remark>) {
         self.notes = remarks.iter().map(|remark| remark.text.clone()).collect();
         self.remarks = remarks;

@@ -256,10 +256,7 @@ impl DataSource {
                 let mut trainer = trainer.weighing(self.weight);
                 memory.into_iter().for_each(|memory| trainer.remember(memory));
                 trainer.check(manifest)?;
-                let losses = notes_of_losses(manifest.workload.schema(), trainer.losses());
-                let notes =
-                    trainer.remarks().iter().cloned().map(TableFinding::Remark).chain(losses);
-                let notes = notes.collect();
+                let notes = list_findings(&trainer);
                 Ok((PartyData::Rounds(Box::new(trainer)), notes))
             }
         }
@@ -340,6 +337,13 @@ fn doubt_labels(table: &Table, spec: &VerticalSpec, name: &Name) -> Option<Strin
     }
     let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
     table.doubt(&Column { name: spec.target.clone(), kind })
+}
+
+/// Returns what the owner should know of the table that `trainer` has read for a job.
+#[must_use]
+pub fn list_findings(trainer: &CsvTrainer) -> Vec<TableFinding> {
+    let remarks = trainer.remarks().iter().cloned().map(TableFinding::Remark);
+    remarks.chain(notes_of_losses(trainer.schema(), trainer.losses())).collect()
 }
 
 fn notes_of(notes: &[String]) -> impl Iterator<Item = TableFinding> {

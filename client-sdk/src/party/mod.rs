@@ -36,7 +36,7 @@ mod calls;
 mod config;
 mod contribute;
 mod cosigning;
-mod data;
+pub(crate) mod data;
 mod differencing_guard;
 mod discovery;
 mod ending;

@@ -25,7 +25,7 @@ use quorate_client::internal::RowBlocks;
 use quorate_client::internal::{
     Remark, RemarkKind, SavedModel, TableFinding, WorseModel, blame_unread_column, check_answered,
     check_counted, check_trained, decline_job, describe_lost_rows, find_reversed_labels,
-    inspect_table, read_table, save_model, write_beside,
+    inspect_table, list_findings, read_table, save_model, write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
@@ -43,7 +43,7 @@ use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
 use quorate_runtime::store::StoreOptions;
-use quorate_service::commands::messages::{MessageLevel, tell};
+use quorate_service::commands::messages::{MessageLevel, tell, tell_parent};
 use quorate_service::commands::operator_args::{AGGREGATOR, Operator};
 use quorate_service::commands::process::NeedsReview;
 use quorate_service::commands::serve::parse_name;
@@ -537,6 +537,12 @@ async fn until_end(
 ) -> anyhow::Result<JobOutcome> {
     let outcome = match data {
         PartyData::Rounds(trainer) => {
+            // The released events lack the kinds, by which `quorate train` groups its warnings.
+            for finding in list_findings(&trainer) {
+                if let TableFinding::Remark(remark) = finding {
+                    tell_parent(&remark);
+                }
+            }
             let lost = describe_lost_rows(&trainer);
             let rows = trainer.share_sealed_rows();
             let blame = blame_unread_column(&trainer);

@@ -5,7 +5,7 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::find_reversed_labels;
+use quorate_client::internal::{JoinedSchemas, Remark, RemarkKind, find_reversed_labels};
 use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
@@ -16,8 +16,10 @@ use quorate_protocols::wire::Name;
 use super::TrainArgs;
 use super::flags::join_flag;
 use super::remarks::{fold_similar, name_tables};
-use super::workspace::{Workspace, tell};
+use super::workspace::Workspace;
+use crate::commands::remarks::print_remark;
 use crate::commands::rows;
+use crate::commands::schema::{self, InferredSchema, describe_conflict, summarise_conflicts};
 
 /// The number of banks among which a single table is split.
 const PARTS: usize = 3;
@@ -51,18 +53,18 @@ pub(super) async fn prepare(
     };
     let mut banks: Vec<Bank> =
         choose_names(&args.files).into_iter().zip(&args.files).map(bank).collect();
-    let own_schemas = match &args.target {
+    let bank_schemas = match &args.target {
         Some(target) if args.schema.is_empty() => {
             infer_schemas(args, target, &banks, workspace).await?
         }
         _ => check_given_schemas(args)?,
     };
-    let schema = match own_schemas.as_slice() {
+    let schema = match bank_schemas.as_slice() {
         [only] if !args.schema.is_empty() => only.clone(),
-        files => merge_schemas(files, args.schema.is_empty(), workspace).await?,
+        files => merge_schemas(files, args.schema.is_empty(), workspace)?,
     };
     if args.schema.is_empty() {
-        reject_reversed_labels(args, &banks, &own_schemas).await?;
+        reject_reversed_labels(args, &banks, &bank_schemas).await?;
     }
     if let [whole] = banks.as_slice() {
         banks = split_table(args, whole, workspace).await?;
@@ -114,38 +116,47 @@ async fn infer_schemas(
 ) -> anyhow::Result<Vec<PathBuf>> {
     let (mut files, mut remarks) = (Vec::new(), Vec::new());
     for bank in banks {
-        let command = ["schema".into(), "infer".into(), join_flag("target", target)];
-        let flags = args.inference.words.iter().chain(&bank.reading).cloned();
-        let done = workspace
-            .run(command.into_iter().chain(flags).chain(["--".into(), (&bank.data).into()]))
-            .await;
-        let done = done.map_err(|error| name_table(bank, &error.to_string()))?;
-        files.push(workspace.write(&format!("{}.toml", bank.name), &done.stdout)?);
-        // The other notes are about the schema file, which the user does not see.
-        let is_relevant = |line: &String| !line.starts_with("note: ") || line.contains(" --");
-        remarks.push(done.remarks.into_iter().filter(is_relevant).collect());
+        let (file, options) = (bank.data.clone(), args.table.parsed.options());
+        let (target, columns) = (target.to_owned(), args.columns.clone());
+        // Large files take their time, and a signal must not wait for it.
+        let inferred = compute(move || schema::infer(&file, options, Some(&target), &[], &columns));
+        let InferredSchema { schema, warnings, omissions, mut notes } =
+            inferred.await?.map_err(|error| name_table(bank, &format!("{error:#}")))?;
+        files.push(workspace.write(&format!("{}.toml", bank.name), &schema.text(&[]))?);
+        // That note is about the schema file, which the user does not see.
+        notes.retain(|note| note.kind != RemarkKind::PositiveClass);
+        remarks.push([warnings, omissions, notes].concat());
     }
     tell_remarks(banks, remarks);
     Ok(files)
 }
 
-async fn merge_schemas(
+fn merge_schemas(
     files: &[PathBuf],
     are_inferred: bool,
     workspace: &Workspace,
 ) -> anyhow::Result<PathBuf> {
-    let command = ["schema", "check", "--"].map(OsString::from);
-    let done =
-        match workspace.run(command.into_iter().chain(files.iter().map(OsString::from))).await {
-            Err(error) if are_inferred => bail!("{error}\n{EDIT_SCHEMAS}"),
-            done => done?,
-        };
-    fold_similar(&done.remarks).iter().for_each(tell);
-    if are_inferred && done.remarks.iter().any(|remark| remark.contains(".toml")) {
-        tell(format_args!("note: {EDIT_SCHEMAS}"));
+    let JoinedSchemas { agreed, warnings, notes } = schema::join(files)?;
+    let schema = agreed.map_err(|conflicts| {
+        let mut lines = vec![summarise_conflicts(&conflicts)];
+        lines.extend(warnings.iter().map(|warning| format!("warning: {}", warning.text)));
+        lines.extend(conflicts.iter().map(describe_conflict));
+        lines.extend(are_inferred.then(|| EDIT_SCHEMAS.to_owned()));
+        anyhow::anyhow!(lines.join("\n"))
+    })?;
+    let needs_editing = are_inferred && warnings.iter().any(suggests_line);
+    fold_similar([warnings, notes].concat()).into_iter().for_each(print_remark);
+    if needs_editing {
+        print_remark(Remark::note(EDIT_SCHEMAS));
     }
     // The name of a bank has no capital letter.
-    workspace.write("Schema.toml", &done.stdout)
+    workspace.write("Schema.toml", &schema.text(&[]))
+}
+
+/// Returns whether a warning names a line to add to a bank's schema file.
+const fn suggests_line(warning: &Remark) -> bool {
+    use RemarkKind::{LoneValues, OtherSpellings, OtherUnit, OtherZone};
+    matches!(warning.kind, LoneValues | OtherSpellings | OtherUnit | OtherZone)
 }
 
 /// Fails if nearly all labels are positive in some tables, but not in all.
@@ -174,10 +185,10 @@ async fn split_table(
     whole: &Bank,
     workspace: &Workspace,
 ) -> anyhow::Result<Vec<Bank>> {
-    tell(format_args!(
-        "note: {} is the only table, so its rows are split among {PARTS} simulated banks",
+    print_remark(Remark::note(format!(
+        "{} is the only table, so its rows are split among {PARTS} simulated banks",
         whole.label
-    ));
+    )));
     let (file, options) = (whole.data.clone(), args.table.parsed.options());
     let table = compute(move || Table::read_with(&file, &options)).await??;
     let all: Vec<usize> = (0..table.rows()).collect();
@@ -216,9 +227,9 @@ fn strip_path<'a>(message: &'a str, file: &Path) -> &'a str {
 }
 
 /// Prints the warnings and notes of each bank.
-pub(super) fn tell_remarks(banks: &[Bank], remarks: impl IntoIterator<Item = Vec<String>>) {
+pub(super) fn tell_remarks(banks: &[Bank], remarks: impl IntoIterator<Item = Vec<Remark>>) {
     let tables: Vec<_> = banks.iter().map(|bank| bank.label.as_str()).zip(remarks).collect();
-    fold_similar(&name_tables(&tables)).iter().for_each(tell);
+    fold_similar(name_tables(&tables)).into_iter().for_each(print_remark);
 }
 
 #[cfg(test)]

@@ -1,16 +1,9 @@
-//! Flags that `quorate train` shares with the commands that it runs.
+//! Flags that `quorate train` passes on to its parties.
 
 use std::ffi::OsString;
 
-use clap::builder::Resettable;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-use quorate_client::table::args::TableArgs;
-
-use crate::commands::schema::SchemaArgs;
-
-/// The arguments of `quorate schema infer` that `quorate train` sets itself, or has no use for.
-const OWN_ARGUMENTS: [&str; 4] = ["file", "target", "identifiers", "json"];
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 /// A group of flags, both parsed and as arguments for another command that has the same group.
 #[derive(Debug)]
@@ -51,40 +44,6 @@ impl<T: Args> Args for ForwardedFlags<T> {
 
     fn augment_args_for_update(command: Command) -> Command {
         T::augment_args_for_update(command)
-    }
-}
-
-/// The flags of `quorate schema infer` that describe columns. Only that command reads them.
-#[derive(Debug)]
-pub(super) struct InferenceFlags;
-
-impl FromArgMatches for InferenceFlags {
-    fn from_arg_matches(_: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(Self)
-    }
-
-    fn update_from_arg_matches(&mut self, _: &ArgMatches) -> Result<(), clap::Error> {
-        Ok(())
-    }
-}
-
-impl Args for InferenceFlags {
-    fn augment_args(command: Command) -> Command {
-        let schema = SchemaArgs::augment_args(Command::new(""));
-        let table = TableArgs::augment_args(Command::new(""));
-        let all = schema.find_subcommand("infer").into_iter().flat_map(Command::get_arguments);
-        let describes_columns = |flag: &&Arg| {
-            !OWN_ARGUMENTS.contains(&flag.get_id().as_str())
-                && table.get_arguments().all(|other| other.get_id() != flag.get_id())
-        };
-        // Their conflicts can name arguments that this command lacks.
-        let adopt =
-            |flag: &Arg| flag.clone().conflicts_with(Resettable::Reset).conflicts_with("schema");
-        command.args(all.filter(describes_columns).map(adopt))
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
     }
 }
 

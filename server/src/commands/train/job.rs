@@ -1,25 +1,32 @@
 //! Runs one training job of `quorate train`, with a process for each role.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::{anyhow, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus};
+use quorate_client::internal::{Remark, RemarkKind};
 use quorate_client::launcher::fleet::Fleet;
 use quorate_client::launcher::job::{AggregatorClient, Followed};
-use quorate_client::launcher::supervisor::ServiceProcess;
 use quorate_client::learn::compare::{JointAndOwn, JointAndOwnErrors};
+use quorate_protocols::rejection::Code;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::pace::Pace;
+use quorate_runtime::service::Service;
+use quorate_runtime::transport::CallError;
+use quorate_service::commands::messages::{JSON_MESSAGES, Message, MessageLevel, tell_plain};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use super::banks::{Bank, name_table};
 use super::flags::join_flag;
 use super::gains::BankGain;
-use super::workspace::{Workspace, split_error, tell};
+use super::workspace::Workspace;
+use crate::commands::job::create::create_training;
 use crate::commands::job::outcome_text;
+use crate::commands::job::training_flags::TrainingFlags;
+use crate::commands::remarks::RemarkSink;
 
 /// Time between looks at the job and its processes.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -28,15 +35,13 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 pub(super) struct LocalJob {
     pub(super) fleet: Fleet,
     pub(super) followed: Followed,
-    /// What `quorate job create` has warned of.
-    pub(super) warnings: Vec<String>,
     folder: PathBuf,
 }
 
 /// What a bank has after a job.
 pub(super) struct BankResult {
     pub(super) model: PathBuf,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Remark>,
     pub(super) gain: Option<BankGain>,
 }
 
@@ -44,36 +49,30 @@ pub(super) struct BankResult {
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 enum BankEvent {
-    DataLost { detail: String },
+    DataLost { column: String, unknown: usize, missing: usize, detail: String },
     DataNote { detail: String },
     Compared(JointAndOwn),
     ComparedErrors(JointAndOwnErrors),
 }
 
 impl LocalJob {
-    /// Starts the services in a new `folder`, and runs `quorate job create` with `flags`.
+    /// Starts the services in a new `folder`, and creates a training for `banks`.
     pub(super) async fn create(
         workspace: &Workspace,
         folder: &str,
-        flags: &[OsString],
+        schema: &Path,
+        banks: &[Bank],
+        flags: TrainingFlags,
+        tell: &mut RemarkSink<'_>,
     ) -> anyhow::Result<Self> {
         let folder = workspace.locate(folder);
         let fleet = Fleet::start_usual(&workspace.program, &folder).await?;
         let url = fleet.aggregator.url()?;
         AggregatorClient::at(&url)?.wait_until_ready().await?;
-        let command = ["job".into(), "create".into(), join_flag("aggregator", &url)];
-        let created = workspace.run(command.into_iter().chain(flags.iter().cloned())).await;
-        let mut created =
-            created.map_err(|error| match error.to_string().split_once(" BAD_MANIFEST ") {
-                // The user knows neither the aggregator's address nor a job file.
-                Some((_, why)) => anyhow!("{}", why.lines().next().unwrap_or(why)),
-                None => error,
-            })?;
-        let id =
-            created.stdout.trim().parse().ok().context("`quorate job create` printed no id")?;
-        let followed = AggregatorClient::at(&url)?.follow(id).await?;
-        created.remarks.retain(|line| line.starts_with("warning: "));
-        Ok(Self { fleet, followed, warnings: created.remarks, folder })
+        let (client, parties) = (Service::at(&url)?, u32::try_from(banks.len())?);
+        let id = create_training(&client, schema.to_owned(), parties, flags, tell).await;
+        let followed = AggregatorClient::at(&url)?.follow(id.map_err(shorten_rejection)?).await?;
+        Ok(Self { fleet, followed, folder })
     }
 
     /// Lets the banks take part until the job is done. `step` heads the progress.
@@ -85,20 +84,21 @@ impl LocalJob {
         let locate_model = |bank: &Bank| self.folder.join(&bank.name).join("model.json");
         let models: Vec<PathBuf> = banks.iter().map(locate_model).collect();
         for (bank, model) in banks.iter().zip(&models) {
-            let flags = [bank.reading.as_slice(), &[join_flag("model", model)]].concat();
+            let mut flags = bank.reading.clone();
+            flags.extend([join_flag("model", model), JSON_MESSAGES.into()]);
             self.fleet.add_bank(&bank.name, &bank.data, self.followed.id(), &flags)?;
         }
         for process in &mut self.fleet.banks {
             process.start().await?;
         }
-        tell(step);
+        tell_plain(step);
         self.follow(banks).await?;
         Ok(self
             .fleet
             .banks
             .iter()
             .zip(models)
-            .map(|(process, model)| read_result(process, model))
+            .map(|(process, model)| read_result(&process.log(), model))
             .collect())
     }
 
@@ -110,12 +110,8 @@ impl LocalJob {
         loop {
             for (process, failure) in self.fleet.banks.iter_mut().zip(&mut failures) {
                 if let Some(status) = process.ended()?.filter(|status| !status.success()) {
-                    let log = process.log();
-                    *failure =
-                        Some(split_error(&log).1.map_or_else(
-                            || format!("its party ended with {status}"),
-                            str::to_owned,
-                        ));
+                    let ended = || format!("its party ended with {status}");
+                    *failure = Some(find_error(&process.log()).unwrap_or_else(ended));
                 }
             }
             for service in self.fleet.authorities.iter_mut().chain([&mut self.fleet.aggregator]) {
@@ -136,11 +132,25 @@ impl LocalJob {
             {
                 bar.set_message(left.to_string());
                 if bar.is_hidden() {
-                    tell(format_args!("  {} of {} rounds, {left}", status.opened, status.rounds));
+                    tell_plain(format_args!(
+                        "  {} of {} rounds, {left}",
+                        status.opened, status.rounds
+                    ));
                 }
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
+    }
+}
+
+/// Leaves only the reason of a rejected job, because the user knows neither the aggregator's address
+/// nor a job file.
+fn shorten_rejection(error: anyhow::Error) -> anyhow::Error {
+    match error.downcast_ref() {
+        Some(call @ CallError::Refused { problem, .. }) if call.is(Code::BadManifest) => {
+            anyhow!("{}", problem.detail.lines().next().unwrap_or_default())
+        }
+        _ => error,
     }
 }
 
@@ -163,16 +173,64 @@ fn report_failure(
     }
 }
 
-fn read_result(process: &ServiceProcess, model: PathBuf) -> BankResult {
+/// Returns the lines of a party's log that are a `T` in JSON.
+fn decode_lines<T: DeserializeOwned>(log: &str) -> impl Iterator<Item = T> {
+    log.lines().filter_map(|line| serde_json::from_str(line).ok())
+}
+
+fn find_error(log: &str) -> Option<String> {
+    let error = decode_lines::<Message>(log).find(|message| message.level == MessageLevel::Error);
+    error.map(|message| message.text)
+}
+
+fn read_result(log: &str, model: PathBuf) -> BankResult {
     let mut result = BankResult { model, warnings: Vec::new(), gain: None };
-    for event in process.log().lines().filter_map(|line| serde_json::from_str(line).ok()) {
+    // The released event of a note has no kind, so the party also sends the remarks on its table.
+    let remarks: Vec<Remark> = decode_lines(log).collect();
+    for event in decode_lines(log) {
         match event {
-            BankEvent::DataLost { detail } | BankEvent::DataNote { detail } => {
-                result.warnings.push(format!("warning: {detail}"))
+            BankEvent::DataLost { column, unknown, missing, detail } => {
+                let kind = match (unknown, missing) {
+                    (0, 0) => RemarkKind::ClippedValues,
+                    (_, 0) => RemarkKind::UnknownValues,
+                    _ => RemarkKind::MissingValues,
+                };
+                result.warnings.push(Remark::warning(detail).about(kind, &column));
+            }
+            BankEvent::DataNote { detail } => {
+                let typed = remarks.iter().find(|remark| remark.text == detail).cloned();
+                result.warnings.push(typed.unwrap_or_else(|| Remark::warning(detail)));
             }
             BankEvent::Compared(gain) => result.gain = Some(BankGain::Classes(gain)),
             BankEvent::ComparedErrors(gain) => result.gain = Some(BankGain::Number(gain)),
         }
     }
     result
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_client::internal::TableFinding;
+    use quorate_client::learn::data::UnusableValues;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_log_of_a_party_gives_typed_warnings_and_its_error() {
+        let small = Remark::of_column(RemarkKind::SmallNumbers, "age", "any words");
+        let loss = UnusableValues { column: "fee".into(), clipped: 1, ..UnusableValues::default() };
+        let lines = [
+            json!(TableFinding::Remark(small.clone()).to_event()),
+            json!(TableFinding::Loss(loss).to_event()),
+            json!(TableFinding::Remark(Remark::warning("later")).to_event()),
+            json!(small),
+            json!(Message { level: MessageLevel::Error, text: "two\nlines".into() }),
+        ];
+        let log = lines.map(|line| line.to_string()).join("\nerror: only a sentence\n");
+        let warnings = read_result(&log, PathBuf::new()).warnings;
+        let kinds: Vec<RemarkKind> = warnings.iter().map(|warning| warning.kind).collect();
+        assert_eq!(kinds, [RemarkKind::SmallNumbers, RemarkKind::ClippedValues, RemarkKind::Other]);
+        assert_eq!(find_error(&log).as_deref(), Some("two\nlines"));
+    }
 }

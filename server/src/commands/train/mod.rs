@@ -1,4 +1,4 @@
-//! `quorate train`: runs the commands of a whole deployment on this machine, from tables to a model.
+//! `quorate train`: runs the roles of a whole deployment on this machine, from tables to a model.
 
 mod banks;
 mod flags;
@@ -7,36 +7,39 @@ mod job;
 mod remarks;
 mod workspace;
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::Evaluation;
+use quorate_client::internal::{Remark, RemarkLevel};
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
 use quorate_client::table::args::TableArgs;
 use quorate_service::commands::client::service;
+use quorate_service::commands::messages::{MessageLevel, tell};
 use quorate_service::http::serve::signals;
 use quorate_service::say;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::banks::{Bank, tell_remarks};
-use self::flags::{ForwardedFlags, InferenceFlags, join_flag};
+use self::flags::ForwardedFlags;
 use self::gains::{BankGain, GainTable};
 use self::job::{BankResult, LocalJob};
-use self::workspace::{Workspace, tell};
+use self::workspace::Workspace;
 use super::dossier::{Dossier, StatedClaims};
 use super::job::training_flags::TrainingFlags;
 use super::output_file::output_file;
+use super::remarks::print_remark;
+use super::schema::ColumnFlags;
 
 const NO_PROTECTION: &str =
     "all roles run on one machine, which protects nothing; real banks each run `quorate party`";
 
 /// The share of the rows that a second training holds out, if the model's own training holds out none.
-const TRIAL_FRACTION: &str = "0.2";
+const TRIAL_FRACTION: f64 = 0.2;
 
 /// Arguments of `quorate train`.
 #[derive(Debug, Args)]
@@ -49,6 +52,7 @@ pub(super) struct TrainArgs {
     target: Option<String>,
     /// Schema file to use instead of inferring one. Give it once, or once for each table in their order.
     #[arg(long, value_name = "FILE.toml")]
+    #[arg(conflicts_with_all = ["positive", "weight", "categorical", "ignore", "keep"])]
     schema: Vec<PathBuf>,
     /// Output file for the model. The report goes to FILE.html, and the counts for reasons to FILE.covers.json.
     #[arg(long, value_name = "FILE.json", default_value = "model.json", value_parser = output_file())]
@@ -57,9 +61,9 @@ pub(super) struct TrainArgs {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    inference: ForwardedFlags<InferenceFlags>,
+    columns: ColumnFlags,
     #[command(flatten)]
-    training: ForwardedFlags<TrainingFlags>,
+    training: TrainingFlags,
     #[command(flatten)]
     table: ForwardedFlags<TableArgs>,
     #[command(flatten)]
@@ -114,7 +118,7 @@ impl TrainArgs {
         let folder = folder.unwrap_or(Path::new("."));
         let is_in_table = folder
             .canonicalize()
-            .is_ok_and(|own| inputs.iter().any(|input| own.starts_with(input)));
+            .is_ok_and(|folder| inputs.iter().any(|input| folder.starts_with(input)));
         ensure!(
             !is_in_table,
             "{} would become a part of a table; choose an --out outside its folder",
@@ -150,11 +154,11 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     args.check_paths()?;
     ensure!(
         args.files.len() != 2
-            || args.training.parsed.model.as_deref().is_some_and(|model| model != "boost"),
+            || args.training.model.as_deref().is_some_and(|model| model != "boost"),
         "boosted trees need three banks, because each of two could subtract its own sums and learn the other's; add a third \
          table, or --model logistic. A single table is split among three simulated banks"
     );
-    tell(format_args!("note: {NO_PROTECTION}"));
+    tell(MessageLevel::Note, NO_PROTECTION);
     let stopped = listen_for_stop()?;
     let workspace = Workspace::create()?;
     let summary = tokio::select! {
@@ -176,7 +180,10 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         );
         return Ok(());
     }
-    tell(format_args!("wrote {} and {}", args.out.display(), report.display()));
+    tell(
+        MessageLevel::Saved,
+        format_args!("wrote {} and {}", args.out.display(), report.display()),
+    );
     match (summary.tabulate(), &summary.validation) {
         (Some(table), _) => say!("{}", table.to_text()),
         (None, Some(validation)) => say!("All banks together, {validation}"),
@@ -204,11 +211,15 @@ fn listen_for_stop() -> std::io::Result<impl Future<Output = ()>> {
 
 async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<TrainingSummary> {
     let (banks, schema) = banks::prepare(args, workspace).await?;
-    let mut flags = vec![join_flag("train", schema), join_flag("parties", banks.len().to_string())];
-    flags.extend_from_slice(&args.training.words);
-
-    let mut job = LocalJob::create(workspace, "Training", &flags).await?;
-    job.warnings.iter().for_each(tell);
+    // The notes repeat the schema's, or explain defaults that `quorate job create` lets one change.
+    let mut warn = |remark: Remark| {
+        if remark.level == RemarkLevel::Warning {
+            print_remark(remark);
+        }
+    };
+    let flags = args.training.clone();
+    let mut job =
+        LocalJob::create(workspace, "Training", &schema, &banks, flags, &mut warn).await?;
     let is_trial = !job.followed.manifest().workload.holds_out();
     let results = job.run(&banks, "training the model").await?;
     tell_remarks(&banks, results.iter().map(|result| result.warnings.clone()));
@@ -217,9 +228,10 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
         Dossier::read(&aggregator, &[job.followed.id().to_string()], &args.stated).await?;
     drop(job);
 
-    let trial = if is_trial { run_trial(workspace, &banks, flags).await } else { None };
+    let trial =
+        if is_trial { run_trial(workspace, &schema, &banks, &args.training).await } else { None };
     if trial.iter().flatten().any(|result| result.gain.is_none()) {
-        tell("note: a bank needs 10 held-out rows of each class for a comparison");
+        tell(MessageLevel::Note, "a bank needs 10 held-out rows of each class for a comparison");
     }
     let measured = trial.as_ref().unwrap_or(&results);
     let validation = ModelDocument::read(&measured[0].model)?.evaluation().cloned();
@@ -239,19 +251,24 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
 /// Trains again with validation rows, only to compare. The model does not depend on it, so a failure is a warning.
 async fn run_trial(
     workspace: &Workspace,
+    schema: &Path,
     banks: &[Bank],
-    mut flags: Vec<OsString>,
+    flags: &TrainingFlags,
 ) -> Option<Vec<BankResult>> {
-    flags.push(join_flag("validation-fraction", TRIAL_FRACTION));
+    let mut flags = flags.clone();
+    flags.validation_fraction = Some(TRIAL_FRACTION);
     let step = "training again without 20 % of the rows, to compare it with each bank's own";
-    let done =
-        async { LocalJob::create(workspace, "Trial", &flags).await?.run(banks, step).await }.await;
+    let done = async {
+        // The first training has shown the same remarks.
+        let mut job = LocalJob::create(workspace, "Trial", schema, banks, flags, &mut drop).await?;
+        job.run(banks, step).await
+    }
+    .await;
     let warn = |error| {
         let why = format!("{error:#}");
-        tell(format_args!(
-            "warning: the model is not compared with each bank's own: {}",
-            why.lines().next().unwrap_or_default()
-        ));
+        let why = why.lines().next().unwrap_or_default();
+        let text = format!("the model is not compared with each bank's own: {why}");
+        tell(MessageLevel::Warning, text);
     };
     done.map_err(warn).ok()
 }
