@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
@@ -14,6 +15,9 @@ from . import _core
 
 #: Variables that would override the address and the token of an `Aggregator`.
 IGNORED_VARIABLES = ("QUORATE_AGGREGATOR", "QUORATE_TOKEN")
+
+#: Makes the program write each error, warning and note as one line of JSON.
+_JSON_MESSAGES = "--json-messages"
 
 
 def path() -> str:
@@ -52,29 +56,32 @@ def run(*arguments: str, stdin: str = "", stacklevel: int = 3) -> str:
     The command's warnings and notes become Python warnings. If it fails, the function raises `Error` with its message.
     """
     done = subprocess.run(
-        [path(), *arguments],
+        [path(), _JSON_MESSAGES, *arguments],
         input=stdin,
         capture_output=True,
         encoding="utf-8",
         env={name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES},
     )
-    notes, _, failure = f"\n{done.stderr}".partition("\nerror: ")
-    for line in notes.splitlines():
-        kind, _, text = line.partition(": ")
-        if kind in ("warning", "note"):
+    failure = ""
+    # `splitlines` would also split at separators that JSON does not escape.
+    for level, text in map(_read_message, done.stderr.split("\n")):
+        if level == "error":
+            failure = text
+        elif level in ("warning", "note"):
             warnings.warn(text, stacklevel=stacklevel)
     _check_status(done.returncode, failure, done.stderr)
     return done.stdout
 
 
-def follow(*arguments: str, folder: Path) -> str:
+def follow(*arguments: str, folder: Path, names_result: bool = True) -> str:
     """Runs a long command with a short output like `run`, but prints its notes and progress as they come.
 
     The command keeps its temporary files in `folder`, which no message names. An interrupt stops it.
+    Without `names_result`, the line that says where the result is written is omitted.
     """
-    said, is_warning = "", False
+    failure = ""
     with subprocess.Popen(
-        [path(), *arguments],
+        [path(), _JSON_MESSAGES, *arguments],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -83,25 +90,32 @@ def follow(*arguments: str, folder: Path) -> str:
     ) as process:
         assert process.stdout is not None and process.stderr is not None
         try:
-            for line in process.stderr:
-                if line.startswith(f"wrote {folder}"):
-                    continue
-                line = line.replace(f"{folder}/", "")
-                # An indented line continues the one before it.
-                is_warning = is_warning if line.startswith(" ") else line.startswith("warning: ")
-                if said or line.startswith("error: "):
-                    said += line
-                elif is_warning:
-                    warnings.warn(line.removeprefix("warning: ").strip(), stacklevel=3)
-                else:
-                    print(line, end="", file=sys.stderr)
+            for level, text in map(_read_message, process.stderr):
+                text = text.replace(f"{folder}/", "")
+                if level == "error":
+                    failure = text
+                elif level == "warning":
+                    warnings.warn(text, stacklevel=3)
+                elif level == "note":
+                    print(f"note: {text}", file=sys.stderr)
+                elif level != "saved" or names_result:
+                    print(text, file=sys.stderr)
             printed = process.stdout.read()
         except BaseException:
             process.terminate()
             process.wait()
             raise
-    _check_status(process.returncode, said.removeprefix("error: "), "")
+    _check_status(process.returncode, failure, "")
     return printed
+
+
+def _read_message(line: str) -> tuple[str | None, str]:
+    """Returns the level and the text of a line of standard error. Progress and logs have no level."""
+    try:
+        message = json.loads(line)
+        return message["level"], message["text"]
+    except (ValueError, KeyError, TypeError):
+        return None, line.rstrip("\n")
 
 
 def _check_status(status: int, failure: str, stderr: str) -> None:

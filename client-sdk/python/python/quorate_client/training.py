@@ -44,7 +44,8 @@ def train(
         files = [_store(one, folder / f"bank-{at}.csv") for at, one in _number(tables)]
         schemas = [_store(one, folder / f"bank-{at}.toml") for at, one in _number(schema)]
         words = _spell_flags({"target": target, "schema": schemas, "out": model} | flags)
-        print(binary.follow("train", *words, "--", *files, folder=folder), end="")
+        line = ["train", *words, "--", *files]
+        print(binary.follow(*line, folder=folder, names_result=out is not None), end="")
         return Model.read(model)
 
 
