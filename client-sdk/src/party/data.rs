@@ -280,12 +280,12 @@ impl DataSource {
             let names: Vec<&str> = vertical_names(spec, name).map(String::as_str).collect();
             let names = find_names(&self.origin, &self.options, &self.own, &names);
             options = options.expecting(Reading::ByRow, names.iter().map(String::as_str));
-            let own = if self.own.rename.is_empty() {
+            let renames = if self.own.rename.is_empty() {
                 OwnColumns::default()
             } else {
                 self.own.for_table(&self.origin.columns(&options)?)
             };
-            options = options.isolating([own.name_in_table(&spec.target)]);
+            options = options.isolating([renames.name_in_table(&spec.target)]);
         }
         let mut table = self.origin.read(&options)?;
         let units = self.own.warn_of_units(&table);
@@ -421,11 +421,11 @@ mod tests {
     fn read_others(source: &DataSource, changed: usize) -> (Vec<String>, Vec<String>) {
         let numeric = spec();
         let (table, _) = source.read_vertical(&numeric, &numeric.holder).unwrap();
-        let own = OwnRows::new(&table, &numeric, &numeric.holder).unwrap();
+        let rows = OwnRows::new(&table, &numeric, &numeric.holder).unwrap();
         let numbers = table.numbers(2).ok();
         let describe = |row: usize| {
             let number = numbers.map(|numbers| numbers.get(row));
-            format!("{} {number:?} {}", own.identifiers[row].is_some(), table.text(row, 4))
+            format!("{} {number:?} {}", rows.identifiers[row].is_some(), table.text(row, 4))
         };
         let features = (0..table.rows()).map(describe).collect();
         let others: Vec<usize> = (0..table.rows()).filter(|row| *row != changed).collect();

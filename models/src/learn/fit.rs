@@ -101,9 +101,9 @@ impl FittedBlocks {
         if let Some(shards) = table.shards() {
             check_sharded(workload)?;
             read.summary = ReadSummary::default();
-            shards.run(ShardTask::Summarise(workload.clone()), |own: ReadSummary| {
-                shard_sizes.push(own.rows);
-                read.summary.add(own);
+            shards.run(ShardTask::Summarise(workload.clone()), |shard: ReadSummary| {
+                shard_sizes.push(shard.rows);
+                read.summary.add(shard);
             })?;
             let choice = RowChoice { workload: workload.clone(), kept: None, newest: None };
             read.rows.sharded =
@@ -197,9 +197,9 @@ fn draw_rows(
         return Ok(());
     };
     let mut all = HashedRows::default();
-    sharded.shards.run(ShardTask::Hash(workload.clone(), seed), |own: HashedRows| {
-        all.0.extend(own.0);
-        all.1.extend(own.1);
+    sharded.shards.run(ShardTask::Hash(workload.clone(), seed), |shard: HashedRows| {
+        all.0.extend(shard.0);
+        all.1.extend(shard.1);
     })?;
     let (counted, chosen) = choose(all);
     (sharded.rows, sharded.choice.kept) = (chosen.len(), Some(deal_rows(&chosen, shard_sizes)));
@@ -293,11 +293,11 @@ fn separate_equal_rows((mut keys, is_counted): HashedRows, seed: &[u8; 32]) -> V
     order.sort_unstable_by_key(|row| (keys[*row], *row));
     let (mut before, mut alike) = (None, 0u64);
     for row in order {
-        let own = keys[row];
-        alike = if before == Some(own) { alike + 1 } else { 0 };
-        before = Some(own);
+        let content = keys[row];
+        alike = if before == Some(content) { alike + 1 } else { 0 };
+        before = Some(content);
         if alike > 0 {
-            keys[row] = key(&[seed, &own.to_le_bytes(), &alike.to_le_bytes()]);
+            keys[row] = key(&[seed, &content.to_le_bytes(), &alike.to_le_bytes()]);
         }
     }
     keys.iter_mut().zip(is_counted).filter(|row| !row.1).for_each(|(key, _)| *key = u64::MAX);
@@ -409,7 +409,7 @@ mod tests {
         let text = "a,b,c,t\nn,,2026-01-05,no\ns,abc,,yes\nn,1,soon,no\ns,1e400,2026-02-30,yes\nn,1,2026-01-06,flu\n";
         let tables = [text.to_owned(), text.replace("2026-", "26/").replace("1,", "1.000,")];
         for (text, column) in
-            tables.iter().flat_map(|text| columns.iter().map(move |own| (text, own)))
+            tables.iter().flat_map(|text| columns.iter().map(move |column| (text, column)))
         {
             let table = Table::parse(text.as_bytes()).unwrap();
             let rows = |job: &Workload| Fitted::new(&table, job, "p").unwrap().rows.labels;
@@ -456,7 +456,7 @@ mod tests {
             more.insert(place, new);
             let (mut now, mut left) = (numbers(&more), 0);
             for old in &before {
-                match now.iter().position(|own| own == old) {
+                match now.iter().position(|row| row == old) {
                     Some(place) => drop(now.remove(place)),
                     None => left += 1,
                 }

@@ -289,10 +289,11 @@ struct Participation {
 impl Participation {
     /// The party's file, and how it is to be read.
     fn source(&self) -> anyhow::Result<DataSource> {
-        let own = self.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
-        let (options, own) = (own.declare_zones(self.table.options()), own.file.own());
+        let document =
+            self.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
+        let options = document.declare_zones(self.table.options());
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
-        (source.options, source.own, source.weight) = (options, own, self.weight);
+        (source.options, source.own, source.weight) = (options, document.file.own(), self.weight);
         source.options.vector.clone_from(&self.columns);
         source.most_lost = self.max_unusable_share.unwrap_or(source.most_lost);
         source.score = self.score_rows.unwrap_or(source.score);
@@ -309,11 +310,11 @@ impl Participation {
     async fn find_export_faults(&self) -> anyhow::Result<Vec<String>> {
         let file = self.schema.as_ref().filter(|_| self.job_title.is_some());
         let Some(file) = file else { return Ok(Vec::new()) };
-        let (own, source) = (SchemaDocument::read(file)?, self.source()?);
+        let (document, source) = (SchemaDocument::read(file)?, self.source()?);
         // A model shows whether a column was always empty.
         let has_model = self.model.as_ref().is_some_and(|file| file.exists());
         let find = move || {
-            let (schema, _) = own.file.to_schema().ok()?;
+            let (schema, _) = document.file.to_schema().ok()?;
             let table = read_table(&source, schema.column_names().map(String::as_str)).ok()?;
             let empty = if has_model { Vec::new() } else { find_empty_columns(&table, &schema) };
             Some([find_export_faults(&table, &schema), empty].concat())
@@ -594,8 +595,14 @@ async fn until_end(
             }
             if let Some(file) = &args.model {
                 let manifest = party.manifest(job.into()).await?;
-                let own = (&kept, finished.rows.as_slice());
-                let part = part::document(&manifest, &spec, party.name(), own, &finished.weights)?;
+                let training_rows = (&kept, finished.rows.as_slice());
+                let part = part::document(
+                    &manifest,
+                    &spec,
+                    party.name(),
+                    training_rows,
+                    &finished.weights,
+                )?;
                 keep_result(party, (job, &finished.outcome), file, part.to_string().as_bytes())?;
             }
             if let (Some(file), Some(replay)) = (&args.insecure_replay, &finished.replay) {
