@@ -551,8 +551,7 @@ async fn until_end(
             // A job that ended before its first sum has no model.
             let written = match args.model.as_ref().filter(|_| finished.rounds > 0) {
                 Some(file) => {
-                    write_model(party, job, (&finished, rows.as_deref()), (file, args.source()?))
-                        .await
+                    write_model(party, job, &finished, rows.as_deref(), file, args.source()?).await
                 }
                 None => Ok(()),
             };
@@ -603,7 +602,7 @@ async fn until_end(
                     training_rows,
                     &finished.weights,
                 )?;
-                keep_result(party, (job, &finished.outcome), file, part.to_string().as_bytes())?;
+                keep_result(party, job, &finished.outcome, file, part.to_string().as_bytes())?;
             }
             if let (Some(file), Some(replay)) = (&args.insecure_replay, &finished.replay) {
                 write(file, &serde_json::to_string(replay)?)?;
@@ -679,14 +678,15 @@ fn beginning_of_id(text: &str) -> Result<String, String> {
 async fn write_model(
     party: &Party,
     job: Hex32,
-    (finished, rows): (&Finished, Option<&RowBlocks>),
-    (file, source): (&Path, DataSource),
+    finished: &Finished,
+    rows: Option<&RowBlocks>,
+    file: &Path,
+    source: DataSource,
 ) -> anyhow::Result<()> {
-    let ended = (job, &finished.outcome);
     let manifest = party.manifest(job.into()).await?;
     if manifest.workload.has_reals() {
         if let Some((mean, values)) = party.mean(job.into()).await? {
-            keep_result(party, ended, file, &mean_file(file, &mean, &values))?;
+            keep_result(party, job, &finished.outcome, file, &mean_file(file, &mean, &values))?;
         }
         return Ok(());
     }
@@ -702,7 +702,7 @@ async fn write_model(
         report_kept(party, file, &place);
         (place, worse)
     } else {
-        (keep_result(party, ended, file, content.as_bytes())?, None)
+        (keep_result(party, job, &finished.outcome, file, content.as_bytes())?, None)
     };
     if let Some(rows) = rows
         && let Some(covers) = OwnCovers::count_blocks(&model, rows)?
@@ -731,7 +731,8 @@ fn mean_file(file: &Path, mean: &Mean, values: &[f64]) -> Vec<u8> {
 /// Writes the result of a job, and returns where it is. An unfinished result replaces no file, and only a model replaces a model.
 fn keep_result(
     party: &Party,
-    (job, outcome): (Hex32, &Outcome),
+    job: Hex32,
+    outcome: &Outcome,
     file: &Path,
     content: &[u8],
 ) -> anyhow::Result<PathBuf> {

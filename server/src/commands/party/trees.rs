@@ -35,7 +35,7 @@ pub(super) async fn until_end(
     }
     if let Some(file) = &args.model {
         let model = finished.part.document(&finished.manifest)?;
-        keep_result(party, (job, &finished.outcome), file, model.to_string().as_bytes())?;
+        keep_result(party, job, &finished.outcome, file, model.to_string().as_bytes())?;
     }
     erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
     Ok(finished.outcome)
