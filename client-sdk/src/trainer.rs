@@ -31,14 +31,16 @@ use crate::values::{EncodedVector, Unfit};
 /// Computes a party's exact contributions, to which the driver adds the noise of the job; runs on a
 /// thread of its own and may take its time.
 ///
-/// After a crash a round's contribution may be asked for again; once it is stored, never. A vector of a
-/// plain sum may not repeat the numbers of an earlier one: the run ends with it. A trained model may.
+/// After a crash a round's contribution may be asked for again; once it is stored, never. A vector
+/// of a plain sum may not repeat the numbers of an earlier one: the run ends with it. A trained
+/// model may.
 ///
 /// # Security
-/// Numbers that do not fit an exact job of vectors, and [`Unfit`] ones, void the sum: this party's contribution is random,
-/// the round opens to nothing, and nobody learns whose numbers were beyond the limit. Return [`Unfit`], which names the
-/// numbers: the party then refuses to give them a second time, as it does with numbers that fit. Any other error ends the
-/// run, which the other parties see.
+/// Numbers that do not fit an exact job of vectors, and [`Unfit`] ones, void the sum: this party's
+/// contribution is random, the round opens to nothing, and nobody learns whose numbers were beyond
+/// the limit. Return [`Unfit`], which names the numbers: the party then refuses to give them a
+/// second time, as it does with numbers that fit. Any other error ends the run, which the other
+/// parties see.
 pub trait LocalTraining: Send {
     /// The contribution to round `round`, starting from `state`.
     ///
@@ -51,8 +53,9 @@ pub trait LocalTraining: Send {
         state: &ModelState,
     ) -> anyhow::Result<Contribution>;
 
-    /// The plaintext of round `round`, from a trainer that makes it without [`LocalTraining::contribution`], which is
-    /// then not asked. Jobs with noise do not ask for it: the driver adds this party's share to the contribution.
+    /// The plaintext of round `round`, from a trainer that makes it without
+    /// [`LocalTraining::contribution`], which is then not asked. Jobs with noise do not ask for it:
+    /// the driver adds this party's share to the contribution.
     ///
     /// # Errors
     /// As [`LocalTraining::contribution`].
@@ -65,15 +68,15 @@ pub trait LocalTraining: Send {
         Ok(None)
     }
 
-    /// The name of the vector behind the last plaintext or contribution, before limits of the job have changed it. By this
-    /// name the party recognises the vector in another job. Without it, the party names the values of the contribution, or
-    /// the bytes of the plaintext.
+    /// The name of the vector behind the last plaintext or contribution, before limits of the job
+    /// have changed it. By this name the party recognises the vector in another job. Without it,
+    /// the party names the values of the contribution, or the bytes of the plaintext.
     fn numbers(&mut self) -> Option<VectorDigest> {
         None
     }
 
-    /// Takes the memory of the tables that this party gave before, which gives this table its version. Called before the
-    /// first round. A trainer that reads no table needs none.
+    /// Takes the memory of the tables that this party gave before, which gives this table its
+    /// version. Called before the first round. A trainer that reads no table needs none.
     fn remember(&mut self, _memory: TableMemory) {}
 
     /// Forgets the table: the next contribution reads it again.
@@ -85,8 +88,8 @@ pub trait LocalTraining: Send {
         Ok(())
     }
 
-    /// How the final model of a job does beside one of this party's rows alone, for its owner; `None` where nothing tells.
-    /// Asked once, when the job is done.
+    /// How the final model of a job does beside one of this party's rows alone, for its owner;
+    /// `None` where nothing tells. Asked once, when the job is done.
     ///
     /// # Errors
     /// Whatever keeps it from comparing; nothing depends on it.
@@ -108,8 +111,8 @@ pub trait LocalTraining: Send {
         Ok(None)
     }
 
-    /// Returns what the final model of a job shows about faults in other parties' tables, as sentences for the owner of this
-    /// one. Asked once, when the job is done.
+    /// Returns what the final model of a job shows about faults in other parties' tables, as
+    /// sentences for the owner of this one. Asked once, when the job is done.
     ///
     /// # Errors
     /// Whatever keeps it from looking; nothing depends on it.
@@ -154,12 +157,13 @@ struct JobRows {
     examined: Option<ExaminedTable>,
 }
 
-/// Contributes a file: rows of a table to a job that trains, vectors to a job of plain sums or means.
+/// Contributes a file: rows of a table to a job that trains, vectors to a job of plain sums or
+/// means.
 ///
-/// For training, the file has the schema's columns and the target, in any order and beside others. For
-/// vectors, line r of a text or row r of an array holds the numbers of round r; arrays are NumPy files (`.npy`)
-/// and raw little-endian numbers (`.f32`, `.f64`, `.i32`, `.i64`). The file is read when the first round asks
-/// for it.
+/// For training, the file has the schema's columns and the target, in any order and beside others.
+/// For vectors, line r of a text or row r of an array holds the numbers of round r; arrays are
+/// NumPy files (`.npy`) and raw little-endian numbers (`.f32`, `.f64`, `.i32`, `.i64`). The file is
+/// read when the first round asks for it.
 pub struct CsvTrainer {
     party: Name,
     origin: TableOrigin,
@@ -231,14 +235,15 @@ impl CsvTrainer {
         self
     }
 
-    /// Contributes no rows if more than this share of a column's values is clipped or unknown to the schema. The target is
-    /// such a column.
+    /// Contributes no rows if more than this share of a column's values is clipped or unknown to
+    /// the schema. The target is such a column.
     ///
     /// # Security
-    /// The party takes part all the same, with a weight of 0, so that the other parties learn nothing of its values. In a
-    /// job with noise its rows count, because one row could decide about all of them. Unless the owner agrees to be seen alone, the
-    /// first exact sum on a data set decides for all later ones, because two sums would show the table. [`CsvTrainer::notes`] and
-    /// [`CsvTrainer::lost`] tell the owner what happened.
+    /// The party takes part all the same, with a weight of 0, so that the other parties learn
+    /// nothing of its values. In a job with noise its rows count, because one row could decide
+    /// about all of them. Unless the owner agrees to be seen alone, the first exact sum on a data
+    /// set decides for all later ones, because two sums would show the table. [`CsvTrainer::notes`]
+    /// and [`CsvTrainer::lost`] tell the owner what happened.
     #[must_use]
     pub const fn losing(mut self, most_lost: f64) -> Self {
         self.most_lost = most_lost;
@@ -284,7 +289,8 @@ impl CsvTrainer {
         &self.losses
     }
 
-    /// Why none of the rows counts in the job, or why they count although [`CsvTrainer::losing`] would leave them out.
+    /// Why none of the rows counts in the job, or why they count although [`CsvTrainer::losing`]
+    /// would leave them out.
     #[must_use]
     pub fn lost(&self) -> Option<&str> {
         self.rows.as_ref()?.lost.as_deref()
@@ -295,7 +301,8 @@ impl CsvTrainer {
         self.rows.as_ref().is_some_and(|rows| rows.data.count() == 0)
     }
 
-    /// Returns the rows that [`CsvTrainer::check`] has read for a sealed job, to count covers on them once it is done.
+    /// Returns the rows that [`CsvTrainer::check`] has read for a sealed job, to count covers on
+    /// them once it is done.
     #[doc(hidden)]
     #[must_use]
     pub fn share_sealed_rows(&self) -> Option<Arc<RowBlocks>> {
@@ -303,8 +310,9 @@ impl CsvTrainer {
         Some(Arc::clone(&rows.data))
     }
 
-    /// Reads the file, so that its owner hears what of it does not fit the job. Rows that do not fit follow
-    /// [one rule](crate::learn::fit). An exact vector that does not fit [voids the sum](LocalTraining).
+    /// Reads the file, so that its owner hears what of it does not fit the job. Rows that do not
+    /// fit follow [one rule](crate::learn::fit). An exact vector that does not fit [voids the
+    /// sum](LocalTraining).
     ///
     /// # Errors
     /// A missing column or line, or a file that cannot be read.
@@ -387,8 +395,8 @@ impl CsvTrainer {
         format!("{} has no line for round {round}", self.origin)
     }
 
-    /// Checks the vectors of a job in one pass, and returns what their owner should know. Exact sums take no
-    /// vector twice: each `once`.
+    /// Checks the vectors of a job in one pass, and returns what their owner should know. Exact
+    /// sums take no vector twice: each `once`.
     fn check_vectors(&mut self, job: &Manifest, once: bool) -> anyhow::Result<Vec<String>> {
         let mut vectors = self.open(job)?;
         let (name, reals, rounds) =
@@ -396,7 +404,8 @@ impl CsvTrainer {
         let exact = !reals && once && rounds > 1;
         let dim = job.workload.vector_len().unwrap_or(0);
         let (mut seen, mut unread, mut beyond) = (HashMap::new(), None, None);
-        // Whether the file is refused must not depend on the limits: they count only once all lines were read.
+        // Whether the file is refused must not depend on the limits: they count only once all lines
+        // were read.
         for round in 0..rounds {
             let next = vectors.encode_next(round == 0, job, self.weight);
             let table::EncodedLine { line, len, given } = match next {
@@ -463,7 +472,8 @@ impl CsvTrainer {
             let (unknown, all) = fitted.unknown_classes;
             let why =
                 self.judge_losses(describe_unknown_classes(schema, unknown, all), &mut remarks);
-            // One row more could tip the balance, and noise would not hide that all others count for it.
+            // One row more could tip the balance, and noise would not hide that all others count
+            // for it.
             let is_lost = why.is_some() && !has_noise;
             let mut examined = self.examine(&table, job, is_lost)?;
             remarks.extend(examined.iter_mut().flat_map(|table| std::mem::take(&mut table.notes)));
@@ -475,7 +485,8 @@ impl CsvTrainer {
                 Some(why) => Some(format!("{COUNTS_AS_BEFORE}. {why}")),
                 None => is_empty.then(|| EMPTY_AS_BEFORE.to_owned()),
             };
-            // The party takes part all the same, or a creator could probe any column by naming it the weight.
+            // The party takes part all the same, or a creator could probe any column by naming it
+            // the weight.
             let lost = lost.or(fitted.role_fault);
             let weight =
                 schema.find_weight().filter(|(name, _)| table.source_position(name).is_err());
@@ -494,7 +505,8 @@ impl CsvTrainer {
         self.rows.as_ref().context("no rows")
     }
 
-    /// Returns the rows on which the party compares the joint model with its own, if the job has validation rows.
+    /// Returns the rows on which the party compares the joint model with its own, if the job has
+    /// validation rows.
     fn sample_compared_rows(&mut self, job: &Manifest) -> anyhow::Result<Option<&Dataset>> {
         let rows = &self.rows(job)?.data;
         Ok(job.workload.holds_out().then(|| rows.sample()).transpose()?)
@@ -520,8 +532,8 @@ impl CsvTrainer {
         examined.map(Some)
     }
 
-    /// Returns why the rows should not count, if a column loses more than the owner wants. `classes` are the share of the rows
-    /// whose target is no class, and what to say about it.
+    /// Returns why the rows should not count, if a column loses more than the owner wants.
+    /// `classes` are the share of the rows whose target is no class, and what to say about it.
     fn judge_losses(
         &self,
         classes: Option<(f64, Remark)>,
@@ -535,8 +547,8 @@ impl CsvTrainer {
         why
     }
 
-    /// Reads the table by the rules of the job. A row that cannot be read is left out: the other parties would see it if
-    /// this one left because of a row.
+    /// Reads the table by the rules of the job. A row that cannot be read is left out: the other
+    /// parties would see it if this one left because of a row.
     fn read(&self, schema: &Schema, has_noise: bool) -> Result<Table, LearnError> {
         let names: Vec<&str> = schema.column_names().map(String::as_str).collect();
         let names = find_names(&self.origin, &self.options, &self.own, &names);
@@ -725,7 +737,8 @@ impl LocalTraining for CsvTrainer {
         let turn = RoundInput { model, data: &Dataset::empty(), party: party.as_str(), round };
         let own = contribute_blocks(&mut learner, &job.workload, &turn, data);
         let (rows, body) = if *is_empty {
-            // The own contribution is dropped. It was computed because a quick answer would show that there are no rows.
+            // The own contribution is dropped. It was computed because a quick answer would show
+            // that there are no rows.
             contribute(&mut None, &job.workload, &turn)?
         } else {
             own?

@@ -1,7 +1,8 @@
 //! A party's table, read for one job.
 //!
-//! What others see of a party before the first sum depends on the names of its columns alone: it joins before its rows
-//! are read, and goes on whatever stands in them. Its owner is told what does not fit.
+//! What others see of a party before the first sum depends on the names of its columns alone: it
+//! joins before its rows are read, and goes on whatever stands in them. Its owner is told what does
+//! not fit.
 
 use crate::learn::LearnError;
 use crate::learn::data::Table;
@@ -49,8 +50,8 @@ pub struct DataSource {
     pub options: ReadOptions,
     /// What it calls otherwise than the job.
     pub own: OwnColumns,
-    /// The largest share of a column's values that may be beyond the job's range or none of its levels. With more the
-    /// party takes no part, which others see: 1 keeps them from it.
+    /// The largest share of a column's values that may be beyond the job's range or none of its
+    /// levels. With more the party takes no part, which others see: 1 keeps them from it.
     pub most_lost: f64,
     /// Rows behind each vector of a job of means.
     pub weight: u64,
@@ -76,8 +77,8 @@ impl From<TableOrigin> for DataSource {
 #[error("{0}")]
 pub(super) struct NoColumn(pub(super) String);
 
-/// Whether a party reads its data before it joins, and so shows by joining that they fit. A payments job asks the same of
-/// every bank, and begins with a key for which the others would wait.
+/// Whether a party reads its data before it joins, and so shows by joining that they fit. A
+/// payments job asks the same of every bank, and begins with a key for which the others would wait.
 #[must_use]
 pub const fn reads_first(manifest: &Manifest) -> bool {
     manifest.is_payments()
@@ -86,8 +87,9 @@ pub const fn reads_first(manifest: &Manifest) -> bool {
 impl Party {
     /// Joins a job with this party's table, and returns it as the job wants it.
     ///
-    /// If a column is missing, the party neither joins nor leaves, so its owner can correct the file while the job waits. After
-    /// any other lasting failure the party leaves the job, without a reason.
+    /// If a column is missing, the party neither joins nor leaves, so its owner can correct the
+    /// file while the job waits. After any other lasting failure the party leaves the job, without
+    /// a reason.
     ///
     /// # Errors
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
@@ -106,8 +108,8 @@ impl Party {
         data
     }
 
-    /// Returns what the owner should know before `source` is given to a job, such as a change that may stop
-    /// the party. Joins nothing and stores nothing of the table.
+    /// Returns what the owner should know before `source` is given to a job, such as a change that
+    /// may stop the party. Joins nothing and stores nothing of the table.
     ///
     /// # Errors
     /// As [`Party::bring`].
@@ -202,10 +204,12 @@ impl DataSource {
         Ok(())
     }
 
-    /// The table as the job of `manifest` wants it of the party `name`, and what its owner should know.
+    /// The table as the job of `manifest` wants it of the party `name`, and what its owner should
+    /// know.
     ///
     /// # Errors
-    /// A missing column, a file that cannot be read, or an exact vector that does not fit, with the line.
+    /// A missing column, a file that cannot be read, or an exact vector that does not fit, with the
+    /// line.
     pub async fn read(
         self,
         name: &Name,
@@ -262,11 +266,13 @@ impl DataSource {
         }
     }
 
-    /// Returns the table of the party `name` with the job's names and units, and the warnings about these units.
+    /// Returns the table of the party `name` with the job's names and units, and the warnings about
+    /// these units.
     ///
     /// # Security
-    /// With label noise, one label must not change how any other cell is read. So the job's column names determine the
-    /// header, the separator and the sheet, and the target is isolated before the first row is parsed.
+    /// With label noise, one label must not change how any other cell is read. So the job's column
+    /// names determine the header, the separator and the sheet, and the target is isolated before
+    /// the first row is parsed.
     fn read_vertical(
         &self,
         spec: &VerticalSpec,
@@ -293,8 +299,8 @@ impl DataSource {
         Ok((table, units))
     }
 
-    /// What the owner of a table should know of it in a vertical job. What is in the columns counts only for the rows
-    /// that all parties have.
+    /// What the owner of a table should know of it in a vertical job. What is in the columns counts
+    /// only for the rows that all parties have.
     fn notes_of_columns(
         &self,
         table: &Table,
@@ -329,7 +335,8 @@ fn hides_labels(spec: &VerticalSpec, name: &Name) -> bool {
     spec.holder == *name && spec.labels != LabelPrivacy::Visible
 }
 
-/// Returns a warning if the label holder's numeric labels, which are read cell by cell under noise, may be misread.
+/// Returns a warning if the label holder's numeric labels, which are read cell by cell under noise,
+/// may be misread.
 fn doubt_labels(table: &Table, spec: &VerticalSpec, name: &Name) -> Option<String> {
     let is_numeric = matches!(spec.target_kind, TargetKind::Real { .. });
     if !hides_labels(spec, name) || !is_numeric {
@@ -399,7 +406,8 @@ mod tests {
         }
     }
 
-    /// Returns a file with an ambiguous feature and a row of totals. Every label is `6.000`, except in the row `changed`.
+    /// Returns a file with an ambiguous feature and a row of totals. Every label is `6.000`, except
+    /// in the row `changed`.
     fn source(changed: usize, label: &[u8], decimal: Option<Decimal>, adapts: bool) -> DataSource {
         let mut file = format!("{};id;x;count;town\n", if adapts { "y" } else { "t" }).into_bytes();
         for row in 0..ROWS {
@@ -417,7 +425,8 @@ mod tests {
         source
     }
 
-    /// Returns the features as the job reads them, and the labels of all rows except `changed`, as numbers and as classes.
+    /// Returns the features as the job reads them, and the labels of all rows except `changed`, as
+    /// numbers and as classes.
     fn read_others(source: &DataSource, changed: usize) -> (Vec<String>, Vec<String>) {
         let numeric = spec();
         let (table, _) = source.read_vertical(&numeric, &numeric.holder).unwrap();

@@ -54,7 +54,8 @@ impl TableMemory {
         Ok(notes)
     }
 
-    /// Returns a warning if many rows are in a table of another data set. A new or mistyped name turns the guard off for them.
+    /// Returns a warning if many rows are in a table of another data set. A new or mistyped name
+    /// turns the guard off for them.
     async fn warn_of_overlap(
         &self,
         now: &Sketches,
@@ -89,7 +90,8 @@ fn count_shared(old: &Sketches, now: &Sketches, used: &TableUse) -> Option<(u64,
     Some((old.count_shared(now), now.rows())).filter(|(shared, _)| *shared > 0)
 }
 
-/// Returns a warning if an evaluation gets many rows that this party has trained with: they are no test of the model.
+/// Returns a warning if an evaluation gets many rows that this party has trained with: they are no
+/// test of the model.
 fn warn_of_training(
     history: &DataSetHistory,
     earlier: &[Sketches],

@@ -1,18 +1,20 @@
 //! The rows of a party's table that a job takes.
 //!
-//! Whether a file fits a job is its owner's business: nobody else may learn of it by what the party does. So one rule
-//! makes every table fit that has the columns. A number beyond its range counts as the range's end, and a text that is no
-//! level as "other". A number that is missing or cannot be read counts as missing, also where the job knows no missing ones. A row
-//! without a class does not count. Learners get it all the same, so that the time of a contribution does not show whether rows
-//! count.
+//! Whether a file fits a job is its owner's business: nobody else may learn of it by what the party
+//! does. So one rule makes every table fit that has the columns. A number beyond its range counts
+//! as the range's end, and a text that is no level as "other". A number that is missing or cannot
+//! be read counts as missing, also where the job knows no missing ones. A row without a class does
+//! not count. Learners get it all the same, so that the time of a contribution does not show
+//! whether rows count.
 //!
-//! If a table has more rows than `max_rows`, those rows count whose keyed hashes are lowest. The hash covers the row's content
-//! as the job reads it.
+//! If a table has more rows than `max_rows`, those rows count whose keyed hashes are lowest. The
+//! hash covers the row's content as the job reads it.
 //!
 //! # Security
-//! If a row is added to the table, at most that row enters the draw and one other leaves it. So an exact sum changes by two rows
-//! at most. Noise that hides a record is sized for one row. In jobs with such noise nothing is drawn: all rows count, and
-//! `max_rows` limits the values of the sum. See [`noised`](quorate_protocols::policy::noise::noised).
+//! If a row is added to the table, at most that row enters the draw and one other leaves it. So an
+//! exact sum changes by two rows at most. Noise that hides a record is sized for one row. In jobs
+//! with such noise nothing is drawn: all rows count, and `max_rows` limits the values of the sum.
+//! See [`noised`](quorate_protocols::policy::noise::noised).
 
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::job::Manifest;
@@ -34,7 +36,8 @@ use crate::table::Table;
 
 /// What a job takes of a table, and what its owner should know of it.
 pub struct Fitted {
-    /// The rows of the table, up to as many as the job takes. Not all of them [count](Dataset::is_counted).
+    /// The rows of the table, up to as many as the job takes. Not all of them
+    /// [count](Dataset::is_counted).
     pub rows: Dataset,
     /// What the job has no place for, column by column.
     pub losses: Vec<UnusableValues>,
@@ -46,7 +49,8 @@ impl Fitted {
     /// The rows of `table` as an exact job of `workload` takes them of `party`.
     ///
     /// # Errors
-    /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
+    /// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no
+    /// table.
     pub fn new(table: &Table, workload: &Workload, party: &str) -> Result<Self, LearnError> {
         FittedBlocks::drawn(table, workload, party, clips_records(workload))?.join()
     }
@@ -177,7 +181,8 @@ fn list_remarks(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> 
     remarks
 }
 
-/// Keeps only the rows that are drawn of a table above the limit. Its shards, if it has any, have these sizes.
+/// Keeps only the rows that are drawn of a table above the limit. Its shards, if it has any, have
+/// these sizes.
 fn draw_rows(
     read: &mut TableRead,
     workload: &Workload,
@@ -207,7 +212,8 @@ fn draw_rows(
     Ok(())
 }
 
-/// Notes where the validation rows begin, if dates choose them. Returns why there are none, with the remedy.
+/// Notes where the validation rows begin, if dates choose them. Returns why there are none, with
+/// the remedy.
 fn settle_dates(read: &mut TableRead, workload: &Workload) -> Result<Option<String>, LearnError> {
     let Workload::Boost(spec) = workload.whole() else { return Ok(None) };
     let Some(date) = find_date_column(&spec.schema) else { return Ok(None) };
@@ -226,11 +232,12 @@ fn settle_dates(read: &mut TableRead, workload: &Workload) -> Result<Option<Stri
     }))
 }
 
-/// How many rows are drawn of a table that has more than `most`: a power of two, at most three quarters of it.
+/// How many rows are drawn of a table that has more than `most`: a power of two, at most three
+/// quarters of it.
 ///
 /// # Security
-/// If as many rows as the limit were drawn, a job whose limit is one below the size of a table would leave out a single row,
-/// and the difference to a job with a larger limit would show it.
+/// If as many rows as the limit were drawn, a job whose limit is one below the size of a table
+/// would leave out a single row, and the difference to a job with a larger limit would show it.
 pub(super) const fn drawn_rows(most: u64) -> u64 {
     match (most - most / 4).checked_ilog2() {
         Some(power) => 1 << power,
@@ -238,8 +245,8 @@ pub(super) const fn drawn_rows(most: u64) -> u64 {
     }
 }
 
-/// Whether all rounds are clipped sums of records, which have their own limit and mostly carry noise. A fair training counts
-/// rows first.
+/// Whether all rounds are clipped sums of records, which have their own limit and mostly carry
+/// noise. A fair training counts rows first.
 pub(super) fn clips_records(workload: &Workload) -> bool {
     let steps = workload.train().and_then(|train| train.steps);
     steps.is_some_and(|steps| steps.unit == Unit::Record) && !workload.is_fair()
@@ -287,7 +294,8 @@ pub(super) fn hash_rows(read: &TableRead, seed: &[u8; 32]) -> Result<HashedRows,
     Ok((BlockSource::Stored(&read.rows).map(hash)?.concat(), is_counted.collect()))
 }
 
-/// Returns the keys by which rows are drawn: each of equal rows gets another one, and those that do not count come last.
+/// Returns the keys by which rows are drawn: each of equal rows gets another one, and those that do
+/// not count come last.
 fn separate_equal_rows((mut keys, is_counted): HashedRows, seed: &[u8; 32]) -> Vec<u64> {
     let mut order: Vec<usize> = (0..keys.len()).collect();
     order.sort_unstable_by_key(|row| (keys[*row], *row));
@@ -391,7 +399,8 @@ mod tests {
         assert_eq!(Fitted::new(&table, &job, "p").unwrap().rows.levels, [0, 1, 2]);
     }
 
-    /// Otherwise the difference of two jobs would show the rows of the one party that does not fill in a column.
+    /// Otherwise the difference of two jobs would show the rows of the one party that does not fill
+    /// in a column.
     #[test]
     fn the_same_rows_count_whatever_columns_a_job_has() {
         let dates = |missing| {

@@ -30,7 +30,8 @@ const HIDDEN_INDEX: &str = "__index_level_";
 const ROW_NUMBERS: [&str; 9] =
     ["row.names", "rownames", "rowid", "rowindex", "rowno", "rownr", "rownum", "rownumber", "...1"];
 
-/// Most levels that inference keeps per category for a local or a vertical job; rarer ones fall under "other".
+/// Most levels that inference keeps per category for a local or a vertical job; rarer ones fall
+/// under "other".
 pub const INFERRED_LEVELS: usize = 128;
 
 /// Most classes that inference accepts.
@@ -150,24 +151,27 @@ impl<'a> InferenceRequest<'a> {
 
 /// Infers the schema of `table` for predicting `target`.
 ///
-/// A column of numbers has a range centred at its mean that reaches its extremes, but at most 1024 standard
-/// deviations; missing ones count as its centre. A column of texts is a category, its levels the
-/// [`INFERRED_LEVELS`] most frequent. Running numbers, dates, names and free texts are left out, and so are
-/// [`RESERVED`] columns. Classes are in natural order, but of two the one to find comes last, which [`choose_positive`] decides.
+/// A column of numbers has a range centred at its mean that reaches its extremes, but at most 1024
+/// standard deviations; missing ones count as its centre. A column of texts is a category, its
+/// levels the [`INFERRED_LEVELS`] most frequent. Running numbers, dates, names and free texts are
+/// left out, and so are [`RESERVED`] columns. Classes are in natural order, but of two the one to
+/// find comes last, which [`choose_positive`] decides.
 ///
 /// # Errors
-/// [`LearnError::Data`] naming the column when the target is missing, has one value or too many, or when a
-/// column of numbers has a cell that is none.
+/// [`LearnError::Data`] naming the column when the target is missing, has one value or too many, or
+/// when a column of numbers has a cell that is none.
 pub fn infer(table: &Table, target: &str, hints: &Hints) -> Result<Inferred, LearnError> {
     let request = InferenceRequest::new(hints, RangeRequest::Close, &[]);
     infer_within(table, target, request).map(|(schema, report)| Inferred::new(schema, report))
 }
 
-/// As [`infer`], for a schema that leaves the party: ranges are wide and round, missing numbers are marked,
-/// and levels of fewer than [`SENT_LEVEL_ROWS`] rows are left out. So are classes of fewer than 10 rows, which other parties
-/// may know; but of a target with two values both are told, as that a bank has some fraud is no news. Columns, levels and
-/// classes that look like [identifiers](super::identifiers::IdentifierKind) are left out as well. `gaps` is for vertical
-/// jobs, which score the rows without a label; other jobs get as many levels as they allow. A column with times of day gives the numeric columns `COLUMN.hour` and `COLUMN.weekday`.
+/// As [`infer`], for a schema that leaves the party: ranges are wide and round, missing numbers are
+/// marked, and levels of fewer than [`SENT_LEVEL_ROWS`] rows are left out. So are classes of fewer
+/// than 10 rows, which other parties may know; but of a target with two values both are told, as
+/// that a bank has some fraud is no news. Columns, levels and classes that look like
+/// [identifiers](super::identifiers::IdentifierKind) are left out as well. `gaps` is for vertical
+/// jobs, which score the rows without a label; other jobs get as many levels as they allow. A
+/// column with times of day gives the numeric columns `COLUMN.hour` and `COLUMN.weekday`.
 ///
 /// # Errors
 /// As [`infer`], and when no class has rows enough to be told.
@@ -180,8 +184,8 @@ pub fn infer_to_send(
     infer_to_send_keeping(table, target, hints, gaps, &[])
 }
 
-/// As [`infer_to_send`], with columns to keep though they look like identifiers. Of their texts those are still left out that
-/// [surely](super::identifiers::IdentifierKind::sure) are some.
+/// As [`infer_to_send`], with columns to keep though they look like identifiers. Of their texts
+/// those are still left out that [surely](super::identifiers::IdentifierKind::sure) are some.
 ///
 /// # Errors
 /// As [`infer_to_send`], and when there is no such column.
@@ -222,8 +226,8 @@ pub fn infer_schema(table: &Table, target: &str, hints: &Hints) -> Result<Schema
 /// finds them.
 ///
 /// # Errors
-/// [`LearnError::Data`] when there is none, a hint names no column, or a column of numbers has a cell that is
-/// none.
+/// [`LearnError::Data`] when there is none, a hint names no column, or a column of numbers has a
+/// cell that is none.
 pub fn infer_columns(
     table: &Table,
     target: &str,
@@ -249,7 +253,8 @@ pub fn infer_features(
     Ok(InferredColumns::new(columns, report))
 }
 
-/// As [`infer_features`] of a schema that is sent, with columns to keep as [`infer_to_send_keeping`] has them.
+/// As [`infer_features`] of a schema that is sent, with columns to keep as
+/// [`infer_to_send_keeping`] has them.
 ///
 /// # Errors
 /// As [`infer_to_send_keeping`].
@@ -330,7 +335,8 @@ fn features_within(
     Ok((columns, InferenceReport { omitted: left_out, remarks: notes }))
 }
 
-/// Returns the parts that inference derives from a column. There are none unless the column has times of day.
+/// Returns the parts that inference derives from a column. There are none unless the column has
+/// times of day.
 fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]) -> Vec<TimePart> {
     let source = &table.header()[position];
     if source.starts_with(HIDDEN_INDEX)
@@ -414,7 +420,8 @@ fn infer_within(
         table.cell(*row, position).is_missing()
             || numbers.is_some_and(|numbers| matches!(numbers.get(*row), CellValue::Missing))
     };
-    // Cases are found weeks later: rows without a label are usual in a party's file, and no training counts them.
+    // Cases are found weeks later: rows without a label are usual in a party's file, and no
+    // training counts them.
     if let Some(row) = (0..table.rows()).find(is_gap).filter(|_| range == RangeRequest::Close) {
         let what = "is not a value of the target; fill it in or drop the row";
         return Err(table.at(row, position, what));
@@ -619,8 +626,8 @@ impl RangeSearch<'_> {
         Ok(Ok(ColumnKind::Measure { of, offset, scale_log2, missing }))
     }
 
-    /// Whether a column is one of numbers, perhaps with a few cells that are wrong. Codes have few different
-    /// numbers, and letters among them belong there.
+    /// Whether a column is one of numbers, perhaps with a few cells that are wrong. Codes have few
+    /// different numbers, and letters among them belong there.
     fn is_numeric(&self, position: usize, numbers: usize, others: usize) -> bool {
         if others == 0 || numbers == 0 {
             return numbers > 0;
@@ -753,7 +760,8 @@ impl RangeSearch<'_> {
             }
             values.push(value);
         }
-        // Rows that were sorted by the target have numbers that tell it, and those of joined tables occur twice.
+        // Rows that were sorted by the target have numbers that tell it, and those of joined tables
+        // occur twice.
         let key = name_key(&self.table.header()[position]);
         // `ROW_NUMBER() OVER (...)`
         let key = key.split_once("()").map_or(key.as_str(), |(function, _)| function);

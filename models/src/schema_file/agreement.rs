@@ -1,4 +1,5 @@
-//! Joins the schema files of several parties, and suggests the line that settles each conflict or doubt.
+//! Joins the schema files of several parties, and suggests the line that settles each conflict or
+//! doubt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ use crate::learn::words::key;
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::table::{TimePart, folded, meaning, name_key, natural_order};
 
-/// Levels up to which a category of a party may be one of the others in other words, such as `M` and `F`.
+/// Levels up to which a category of a party may be one of the others in other words, such as `M`
+/// and `F`.
 const MOST_TRANSLATED: usize = 4;
 
 /// Levels up to which spellings are compared. Among more, every party has some of its own.
@@ -64,10 +66,12 @@ impl CommonColumn<'_> {
     }
 }
 
-/// Columns that only one party has, by party and by whether they are categories. Each can be a missing one under another name.
+/// Columns that only one party has, by party and by whether they are categories. Each can be a
+/// missing one under another name.
 type LoneColumns<'a, 'c> = BTreeMap<(usize, bool), Vec<&'a CommonColumn<'c>>>;
 
-/// Joins the files of several parties: all levels, the widest ranges. The notes include the [warnings](SchemaCheck::warnings).
+/// Joins the files of several parties: all levels, the widest ranges. The notes include the
+/// [warnings](SchemaCheck::warnings).
 ///
 /// # Errors
 /// What contradicts, with the lines that settle it.
@@ -269,7 +273,8 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Warns of the texts of a column that a single party has: they may be other words for those of the others.
+    /// Warns of the texts of a column that a single party has: they may be other words for those of
+    /// the others.
     pub(super) fn only_there(&mut self, column: &str, own: &[(usize, &[String])]) {
         for (party, texts) in own {
             let others = own.iter().filter(|(other, _)| other != party);
@@ -288,7 +293,8 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Notes the derived columns that some parties lack, and suggests the `rename` lines that would keep them.
+    /// Notes the derived columns that some parties lack, and suggests the `rename` lines that would
+    /// keep them.
     fn note_partial_times(&mut self, partial: &[CommonColumn<'_>]) {
         let sources = |party: usize| -> BTreeSet<&str> {
             let own = partial.iter().filter(|column| column.is_held_by(party));
@@ -323,7 +329,8 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Returns a column that most parties have, with what the others probably call differently. Returns `None` if a party lacks it.
+    /// Returns a column that most parties have, with what the others probably call differently.
+    /// Returns `None` if a party lacks it.
     fn complete<'c>(
         &mut self,
         column: &CommonColumn<'c>,
@@ -406,7 +413,8 @@ impl SchemaJoin<'_> {
     /// Returns the levels of all parties, as far as a job has room for them.
     fn levels(&mut self, column: &CommonColumn<'_>) -> Option<Vec<String>> {
         let own: Vec<_> = column.own.iter().map(|own| (own.party, own.kind.levels())).collect();
-        // Each level with the number of parties that list it, and its place in the first one's list.
+        // Each level with the number of parties that list it, and its place in the first one's
+        // list.
         let mut all: BTreeMap<String, (&String, usize, usize)> = BTreeMap::new();
         for (_, levels) in &own {
             for (place, level) in levels.iter().enumerate() {
@@ -440,7 +448,8 @@ impl SchemaJoin<'_> {
         Some(levels)
     }
 
-    /// Warns of each party whose levels may be those of the others in other words, and returns whether there is one.
+    /// Warns of each party whose levels may be those of the others in other words, and returns
+    /// whether there is one.
     fn doubt_spellings(&mut self, column: &str, own: &[(usize, &[String])]) -> bool {
         let Some((_, usual)) = find_commonest(own, |(_, levels)| keys(levels)) else {
             return false;
@@ -515,15 +524,17 @@ impl SchemaJoin<'_> {
     }
 }
 
-/// Whether the levels of a party may be other words for those of the others, of which it has none: they are as many, and few,
-/// or most are short for one of them. Others are regions, branches and the like, of which each party has its own.
+/// Whether the levels of a party may be other words for those of the others, of which it has none:
+/// they are as many, and few, or most are short for one of them. Others are regions, branches and
+/// the like, of which each party has its own.
 fn may_be_other_words(own: &[String], others: &[String]) -> bool {
     let is_few = (2..=MOST_TRANSLATED).contains(&own.len()) && own.len() == others.len();
     let paired = || own.iter().filter(|text| counterpart(text, own, others).is_some()).count();
     is_few || (2..=FEW_LEVELS).contains(&own.len()) && paired() * 2 > own.len()
 }
 
-/// The one text of the job that is short for an own text or the other way round, if no other pair is as likely.
+/// The one text of the job that is short for an own text or the other way round, if no other pair
+/// is as likely.
 fn counterpart<'a>(text: &str, own: &[String], job: &'a [String]) -> Option<&'a String> {
     let alike = |a: &str, b: &str| {
         let (a, b) = (folded(a), folded(b));

@@ -1,7 +1,9 @@
-//! Infers what a schema file says beyond a job's columns: the range of a numeric target, and the figures that reveal another unit or zone.
+//! Infers what a schema file says beyond a job's columns: the range of a numeric target, and the
+//! figures that reveal another unit or zone.
 //!
 //! # Security
-//! Other parties read the file. A [trait](ColumnTraits) therefore rests on at least [`SENT_LEVEL_ROWS`] rows, and ranges are round.
+//! Other parties read the file. A [trait](ColumnTraits) therefore rests on at least
+//! [`SENT_LEVEL_ROWS`] rows, and ranges are round.
 
 use quorate_protocols::internal::{Clock, ColumnTraits};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS};
@@ -19,7 +21,8 @@ use crate::table::Table;
 const FEW_CLASSES: usize = 10;
 
 impl SchemaDocument {
-    /// As [`PartySchema::infer_keeping`], but the target may be a number, unless `hints` call it categorical.
+    /// As [`PartySchema::infer_keeping`], but the target may be a number, unless `hints` call it
+    /// categorical.
     ///
     /// # Errors
     /// [`LearnError::Data`] naming the column.

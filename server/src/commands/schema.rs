@@ -26,8 +26,9 @@ pub(super) struct SchemaArgs {
 
 #[derive(Debug, Subcommand)]
 enum SchemaAction {
-    /// Print a schema of a table that you can share. Ranges are rounded to powers of two. The schema omits text values
-    /// that occur in fewer than 20 rows, and columns and values that identify people or accounts.
+    /// Print a schema of a table that you can share. Ranges are rounded to powers of two. The
+    /// schema omits text values that occur in fewer than 20 rows, and columns and values that
+    /// identify people or accounts.
     Infer {
         /// Table in CSV, xlsx or Parquet format.
         file: PathBuf,
@@ -45,8 +46,8 @@ enum SchemaAction {
         #[command(flatten)]
         table: TableArgs,
     },
-    /// Merge the schema files of several parties into one schema for a job. If they conflict, print each conflict and
-    /// the setting that resolves it.
+    /// Merge the schema files of several parties into one schema for a job. If they conflict, print
+    /// each conflict and the setting that resolves it.
     Check {
         /// Schema files, each named after its party.
         #[arg(required = true)]
@@ -55,8 +56,8 @@ enum SchemaAction {
         #[arg(long)]
         json: bool,
     },
-    /// Print the job key `scaling` for a robust training: the rounded mean and deviation of each numeric column. Everyone
-    /// who can read the job learns these figures of the table.
+    /// Print the job key `scaling` for a robust training: the rounded mean and deviation of each
+    /// numeric column. Everyone who can read the job learns these figures of the table.
     Scaling {
         /// Table in CSV, xlsx or Parquet format, with the schema's column names and units.
         file: PathBuf,

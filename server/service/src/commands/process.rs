@@ -13,8 +13,9 @@ use crate::http::observe::end_logs;
 /// How long short work on other threads, such as writing a file, may take once the command is done.
 const LAST_WORK: Duration = Duration::from_millis(200);
 
-/// Lets all threads share one heap. Each further one of glibc's keeps what was freed in it: over many rounds
-/// that doubles a party's memory. Services wait for disk and network, and parties count whole blocks between allocations.
+/// Lets all threads share one heap. Each further one of glibc's keeps what was freed in it: over
+/// many rounds that doubles a party's memory. Services wait for disk and network, and parties count
+/// whole blocks between allocations.
 fn share_heap() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     // SAFETY: sets a parameter of the allocator, before there is a second thread.
@@ -23,19 +24,22 @@ fn share_heap() {
     }
 }
 
-/// Lets the heap keep some chunks of vectors, of a mebibyte each: fresh memory costs more than what is done with it.
+/// Lets the heap keep some chunks of vectors, of a mebibyte each: fresh memory costs more than what
+/// is done with it.
 fn keep_chunks() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     // SAFETY: sets parameters of the allocator, before there is a second thread.
     unsafe {
         libc::mallopt(libc::M_MMAP_THRESHOLD, 4 << 20);
         libc::mallopt(libc::M_TRIM_THRESHOLD, 32 << 20);
-        // Every long allocation would first merge the short blocks of the fast bins. The threads' own caches suffice.
+        // Every long allocation would first merge the short blocks of the fast bins. The threads'
+        // own caches suffice.
         libc::mallopt(libc::M_MXFAST, 0);
     }
 }
 
-/// Silences the panic of `println!` and `eprintln!` at a closed pipe. The command still unwinds, and so stops its children.
+/// Silences the panic of `println!` and `eprintln!` at a closed pipe. The command still unwinds,
+/// and so stops its children.
 fn silence_closed_pipes() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -46,7 +50,8 @@ fn silence_closed_pipes() {
     }));
 }
 
-/// A command has done its work, but its `--check` did not hold. The program exits with [`NeedsReview::STATUS`].
+/// A command has done its work, but its `--check` did not hold. The program exits with
+/// [`NeedsReview::STATUS`].
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct NeedsReview(pub &'static str);
@@ -64,8 +69,9 @@ pub enum ProcessKind {
     Other,
 }
 
-/// Parses a command line after its settings file was expanded. Exits the process if the line or the file is invalid,
-/// or if it asks for help. `describe` returns the command with its help pages laid out.
+/// Parses a command line after its settings file was expanded. Exits the process if the line or the
+/// file is invalid, or if it asks for help. `describe` returns the command with its help pages laid
+/// out.
 pub fn parse<T: clap::Parser>(
     expand: fn(Vec<OsString>) -> anyhow::Result<Vec<OsString>>,
     describe: fn() -> clap::Command,
@@ -95,8 +101,8 @@ pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -
         share_heap();
     }
     let mut threads = if kind == ProcessKind::Party {
-        // It waits for its peers and its disk, each time for the next step of one job: on one thread no step wakes
-        // another. What it computes has threads of its own.
+        // It waits for its peers and its disk, each time for the next step of one job: on one
+        // thread no step wakes another. What it computes has threads of its own.
         tokio::runtime::Builder::new_current_thread()
     } else {
         tokio::runtime::Builder::new_multi_thread()

@@ -75,8 +75,8 @@ pub(super) struct PartyArgs {
     store_args: StoreArgs,
     #[command(flatten)]
     allowed: consent::Allowed,
-    /// Settings file in TOML, whose keys are the names of these flags. The command line and the environment take
-    /// precedence. `quorate init party` prints a template.
+    /// Settings file in TOML, whose keys are the names of these flags. The command line and the
+    /// environment take precedence. `quorate init party` prints a template.
     // Replaced by its content before this is read.
     #[arg(long, value_name = "FILE.toml")]
     config: Option<PathBuf>,
@@ -88,21 +88,24 @@ enum PartyAction {
     Budget(budget::BudgetArgs),
     /// Show what the jobs that wait for approval would reveal, and approve one.
     ///
-    /// A party that runs with --auto-join and limits such as --allow-job joins a job outside those limits only after
-    /// you approve it.
+    /// A party that runs with --auto-join and limits such as --allow-job joins a job outside those
+    /// limits only after you approve it.
     Approve(consent::ApproveArgs),
     /// Leave a job. The other parties do not learn the reason.
     Leave(consent::LeaveArgs),
-    /// Consent to results that can reveal this party's own figures, so that the other parties can continue without it.
+    /// Consent to results that can reveal this party's own figures, so that the other parties can
+    /// continue without it.
     ///
-    /// If a party leaves, the others could subtract their next result from the previous one and learn its figures. The
-    /// authorities release no such result until the party's owner consents.
+    /// If a party leaves, the others could subtract their next result from the previous one and
+    /// learn its figures. The authorities release no such result until the party's owner consents.
     Agree(agree::AgreeArgs),
     /// List the table copies that versions before 0.5.0 left in the store of a stopped party.
     ListCopies(copies::ListCopiesArgs),
-    /// Erase the table copies that versions before 0.5.0 left in the store of a stopped party, and print a receipt.
+    /// Erase the table copies that versions before 0.5.0 left in the store of a stopped party, and
+    /// print a receipt.
     EraseCopies(copies::EraseCopiesArgs),
-    /// Check a table for rows that may have been poisoned before this party received them, and repair it.
+    /// Check a table for rows that may have been poisoned before this party received them, and
+    /// repair it.
     CheckRows(rows::CheckArgs),
     /// List this party's training rows that a model gives away. The command sends nothing.
     ExposedRows(exposed::ExposedArgs),
@@ -116,7 +119,8 @@ enum PartyAction {
     },
     /// Remove a party, so that no further sum includes its contributions.
     ///
-    /// It is enough to remove the party at one authority, because every authority must agree to each sum.
+    /// It is enough to remove the party at one authority, because every authority must agree to
+    /// each sum.
     Remove {
         /// Name of the party to remove.
         #[arg(value_parser = parse_name)]
@@ -135,39 +139,41 @@ struct Participation {
     /// Tenant that the party expects. The default is the aggregator's tenant.
     #[arg(long)]
     tenant: Option<String>,
-    /// Address of the aggregator. The default is the aggregator that the party has joined, then QUORATE_AGGREGATOR,
-    /// then http://127.0.0.1:7100.
+    /// Address of the aggregator. The default is the aggregator that the party has joined, then
+    /// QUORATE_AGGREGATOR, then http://127.0.0.1:7100.
     // Not clap's own variable: its value would count as an argument beside a subcommand.
     #[arg(long, value_name = "URL")]
     aggregator: Option<String>,
-    /// Address of an authority to enrol at. Give it 1 to 4 times. The default is the authorities that the party has
-    /// joined. A job must use exactly these authorities.
+    /// Address of an authority to enrol at. Give it 1 to 4 times. The default is the authorities
+    /// that the party has joined. A job must use exactly these authorities.
     #[arg(long = "authority", value_name = "URL")]
     authorities: Vec<String>,
     /// Store folder, which holds the party's keys. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     /// Data file in CSV, xlsx or Parquet format, a folder of parts, or - for standard input.
-    /// Training needs a table with a header. Sums
-    /// and averages need one row of numbers per round, and also accept NumPy files (.npy) and raw little-endian numbers
-    /// (.f32, .f64, .i32, .i64). A payments job needs the network's payments or a bank's accounts.
+    /// Training needs a table with a header. Sums and averages need one row of numbers per round,
+    /// and also accept NumPy files (.npy) and raw little-endian numbers (.f32, .f64, .i32, .i64). A
+    /// payments job needs the network's payments or a bank's accounts.
     #[arg(long, value_name = "FILE")]
     data: PathBuf,
-    /// Columns to use in a sum or average, in this order, named as in the header of the data. By default the party uses
-    /// whole rows.
+    /// Columns to use in a sum or average, in this order, named as in the header of the data. By
+    /// default the party uses whole rows.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     columns: Vec<String>,
     #[arg(skip)]
     table: TableArgs,
     #[arg(skip)]
     store_args: StoreArgs,
-    /// Schema file of this party. Its keys `rename`, `values` and `units` map the party's data to the job's columns.
-    /// See `quorate schema`.
+    /// Schema file of this party. Its keys `rename`, `values` and `units` map the party's data to
+    /// the job's columns. See `quorate schema`.
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
-    /// Maximum fraction of a column's values, from 0 to 1, that may be outside the job's range or categories. If a
-    /// column exceeds it, the party contributes no rows, which the other parties cannot see, and exits with an error when
-    /// the job is done. Without --seen-alone, the first exact sum on a data set decides for all later ones. In jobs with noise and in vertical jobs, it only warns you.
+    /// Maximum fraction of a column's values, from 0 to 1, that may be outside the job's range or
+    /// categories. If a column exceeds it, the party contributes no rows, which the other parties
+    /// cannot see, and exits with an error when the job is done. Without --seen-alone, the first
+    /// exact sum on a data set decides for all later ones. In jobs with noise and in vertical jobs,
+    /// it only warns you.
     #[arg(long, alias = "lose", value_name = "SHARE")]
     max_unusable_share: Option<f64>,
     /// Weight of each vector in an averaging job, in rows.
@@ -181,12 +187,12 @@ struct Participation {
         value_parser = beginning_of_id
     )]
     job: Option<String>,
-    /// Title of the job to take part in, such as a month. The party takes the newest such job. If there is none, or that
-    /// has failed or been cancelled, it waits for a new one.
+    /// Title of the job to take part in, such as a month. The party takes the newest such job. If
+    /// there is none, or that has failed or been cancelled, it waits for a new one.
     #[arg(long, value_name = "TITLE", conflicts_with_all = ["job", "auto_join"])]
     job_title: Option<String>,
-    /// Automatic choice of the job: the oldest one that fits the data and can start or continue with this party. The
-    /// party waits until such a job exists.
+    /// Automatic choice of the job: the oldest one that fits the data and can start or continue
+    /// with this party. The party waits until such a job exists.
     #[arg(long, alias = "any")]
     auto_join: bool,
     /// Continuous operation: when a job ends, the party joins the next one, until you stop it.
@@ -203,57 +209,69 @@ struct Participation {
     jobs: u32,
     #[arg(skip)]
     allowed: consent::Allowed,
-    /// Smallest `k_min` (minimum number of honest contributors to a sum) that the party accepts in a job.
+    /// Smallest `k_min` (minimum number of honest contributors to a sum) that the party accepts in
+    /// a job.
     #[arg(long, default_value_t = 2)]
     min_k: u32,
-    /// Smallest `colluders` (number of colluding parties that a job tolerates) that the party accepts in a job.
+    /// Smallest `colluders` (number of colluding parties that a job tolerates) that the party
+    /// accepts in a job.
     #[arg(long, default_value_t = 0)]
     min_colluders: u32,
-    /// Permission to contribute values that the party already contributed to another job. Anybody who sees two sums
-    /// whose contributors differ only in this party can compute those values. This flag includes --seen-alone.
+    /// Permission to contribute values that the party already contributed to another job. Anybody
+    /// who sees two sums whose contributors differ only in this party can compute those values.
+    /// This flag includes --seen-alone.
     #[arg(long, alias = "allow-repeats")]
     allow_reuse: bool,
-    /// Consent that others may learn this party's own figures, even single rows. They can if it is one of two
-    /// contributors to exact counts, the only new party, or the only party whose table changed, or if a job selects other
-    /// rows than earlier jobs. A change that one result has shown counts in all later jobs. The others may also run later
-    /// jobs without this party, until it takes part again without the flag.
+    /// Consent that others may learn this party's own figures, even single rows. They can if it is
+    /// one of two contributors to exact counts, the only new party, or the only party whose table
+    /// changed, or if a job selects other rows than earlier jobs. A change that one result has
+    /// shown counts in all later jobs. The others may also run later jobs without this party, until
+    /// it takes part again without the flag.
     #[arg(long)]
     seen_alone: bool,
-    /// Cosignatures on the services' logs. With `required`, the party leaves a job unless a quorum of the parties cosigns the
-    /// history that it sees. With `optional`, it only warns about missing proofs.
+    /// Cosignatures on the services' logs. With `required`, the party leaves a job unless a quorum
+    /// of the parties cosigns the history that it sees. With `optional`, it only warns about
+    /// missing proofs.
     #[arg(long, value_name = "MODE", default_value = "optional", value_parser = ["optional", "required"])]
     cosigned: String,
-    /// Dry run: the party reads the data as the job would and reports what does not fit, but does not take part. With
-    /// --job-title, it fails if the rows are those of another data set, and exits with status 3 if a column is mostly unusable, or if,
-    /// by --schema, rows repeat, the newest labels seem late, or a column is empty before the first --model.
+    /// Dry run: the party reads the data as the job would and reports what does not fit, but does
+    /// not take part. With --job-title, it fails if the rows are those of another data set, and
+    /// exits with status 3 if a column is mostly unusable, or if, by --schema, rows repeat, the
+    /// newest labels seem late, or a column is empty before the first --model.
     #[arg(long, requires = "job")]
     check: bool,
-    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless --max-epsilon allows more.
+    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless
+    /// --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
-    /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse enough, or adds noise
-    /// with an epsilon of at most 10. This includes exact statistics, evaluations and audits. With --auto-join, sums and
-    /// averages also need --allow-job. With --schema, sealed trees must keep to the target, classes and columns of that file.
+    /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse
+    /// enough, or adds noise with an epsilon of at most 10. This includes exact statistics,
+    /// evaluations and audits. With --auto-join, sums and averages also need --allow-job. With
+    /// --schema, sealed trees must keep to the target, classes and columns of that file.
     #[arg(long)]
     require_sealed: bool,
-    /// Rejection of every total that the party cannot verify, instead of a warning. Sealed trees, vertical and payments jobs,
-    /// and the schemes secagg-plus, elgamal and paillier have no verified totals.
+    /// Rejection of every total that the party cannot verify, instead of a warning. Sealed trees,
+    /// vertical and payments jobs, and the schemes secagg-plus, elgamal and paillier have no
+    /// verified totals.
     #[arg(long)]
     require_verified: bool,
-    /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a limit from `party budget
-    /// --limit`. While the flag is given, the party also rejects jobs without noise.
+    /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a
+    /// limit from `party budget --limit`. While the flag is given, the party also rejects jobs
+    /// without noise.
     #[arg(long, value_name = "EPSILON")]
     max_epsilon: Option<f64>,
-    /// Name of the data set that the rows belong to, such as a month. Each data set has its own privacy budget, and the
-    /// differencing guard compares only tables of one data set. By default all data belongs to one data set.
+    /// Name of the data set that the rows belong to, such as a month. Each data set has its own
+    /// privacy budget, and the differencing guard compares only tables of one data set. By default
+    /// all data belongs to one data set.
     #[arg(long, value_name = "NAME")]
     data_set: Option<String>,
-    /// Seed for the noise, so that another process can reproduce the sums. INSECURE: anybody who knows the seed can
-    /// remove this party's noise. For demonstrations only.
+    /// Seed for the noise, so that another process can reproduce the sums. INSECURE: anybody who
+    /// knows the seed can remove this party's noise. For demonstrations only.
     #[arg(long, value_name = "HEX")]
     insecure_noise_seed: Option<Hex32>,
-    /// Output file for the values that reproduce a vertical or payments job in plaintext. INSECURE: anybody who has the
-    /// file can remove the label noise, or link random ids to payments. For demonstrations only.
+    /// Output file for the values that reproduce a vertical or payments job in plaintext. INSECURE:
+    /// anybody who has the file can remove the label noise, or link random ids to payments. For
+    /// demonstrations only.
     #[arg(long, value_name = "FILE.json", value_parser = output_file())]
     insecure_replay: Option<PathBuf>,
     /// Maximum time to retry an unreachable service, in seconds.
@@ -262,23 +280,25 @@ struct Participation {
     /// Port on 127.0.0.1 for /healthz, /readyz and /metrics.
     #[arg(long, value_name = "PORT")]
     health_port: Option<u16>,
-    /// Output file for scores. The label holder of a vertical job writes the scores of its unlabelled rows. The network
-    /// of a payments job writes the scores of the payments that it queried.
+    /// Output file for scores. The label holder of a vertical job writes the scores of its
+    /// unlabelled rows. The network of a payments job writes the scores of the payments that it
+    /// queried.
     #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     scores: Option<PathBuf>,
-    /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted trees. Each party gets those
-    /// of its own columns.
+    /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted
+    /// trees. Each party gets those of its own columns.
     #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     reasons: Option<PathBuf>,
-    /// Output file for the model, written when the job ends, for `quorate predict` and `quorate card`. A new model
-    /// replaces it, unless it is unfinished or clearly worse on your rows. Such models, and other results such as
-    /// evaluations, go to a separate file in the same folder. With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A vertical
-    /// job writes only this party's weights or trees, which cannot score rows. An averaging job writes
-    /// the last mean, in NumPy format if the name ends with .npy.
+    /// Output file for the model, written when the job ends, for `quorate predict` and `quorate
+    /// card`. A new model replaces it, unless it is unfinished or clearly worse on your rows. Such
+    /// models, and other results such as evaluations, go to a separate file in the same folder.
+    /// With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A
+    /// vertical job writes only this party's weights or trees, which cannot score rows. An
+    /// averaging job writes the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json", value_parser = output_file())]
     model: Option<PathBuf>,
-    /// Maximum number of payments from after the training period that the network of a payments job scores. The default
-    /// is all.
+    /// Maximum number of payments from after the training period that the network of a payments job
+    /// scores. The default is all.
     #[arg(long, value_name = "N")]
     score_rows: Option<usize>,
     /// Progress as one JSON object per line.
@@ -306,7 +326,8 @@ impl Participation {
         find_reversed_labels(self.source()?, schema).await
     }
 
-    /// Returns the faults of the table for --job-title. The job reports a table that cannot be read.
+    /// Returns the faults of the table for --job-title. The job reports a table that cannot be
+    /// read.
     async fn find_export_faults(&self) -> anyhow::Result<Vec<String>> {
         let file = self.schema.as_ref().filter(|_| self.job_title.is_some());
         let Some(file) = file else { return Ok(Vec::new()) };
@@ -357,7 +378,8 @@ pub(super) async fn run(args: PartyArgs) -> anyhow::Result<()> {
             Err(error) if error.is::<WorseModel>() => (NeedsReview::STATUS.into(), Some(error.to_string())),
             done => return done,
         },
-        // Training may hold a thread for long; what counts is stored already, or told again by the aggregator.
+        // Training may hold a thread for long; what counts is stored already, or told again by the
+        // aggregator.
         () = signals()? => match is_service {
             true => (ExitStatus::Success as i32, None),
             false => (ExitStatus::Failure as i32, Some(lines::describe_stop())),
@@ -614,7 +636,8 @@ async fn until_end(
     Ok((&outcome).into())
 }
 
-/// Erases the rows of a vertical or payments job whose files are written, unless that would lose its scores.
+/// Erases the rows of a vertical or payments job whose files are written, unless that would lose
+/// its scores.
 async fn erase_rows(
     party: &Party,
     job: Hex32,
@@ -674,7 +697,8 @@ fn beginning_of_id(text: &str) -> Result<String, String> {
         .to_owned())
 }
 
-/// Writes down the model of a job of rounds, or its last mean. Sealed trees get the covers of `rows` beside them.
+/// Writes down the model of a job of rounds, or its last mean. Sealed trees get the covers of
+/// `rows` beside them.
 async fn write_model(
     party: &Party,
     job: Hex32,
@@ -728,7 +752,8 @@ fn mean_file(file: &Path, mean: &Mean, values: &[f64]) -> Vec<u8> {
     json!({ "round": round, "members": members, "rows": rows, "mean": values }).to_string().into()
 }
 
-/// Writes the result of a job, and returns where it is. An unfinished result replaces no file, and only a model replaces a model.
+/// Writes the result of a job, and returns where it is. An unfinished result replaces no file, and
+/// only a model replaces a model.
 fn keep_result(
     party: &Party,
     job: Hex32,
@@ -754,9 +779,9 @@ fn write(file: &Path, text: impl AsRef<[u8]>) -> anyhow::Result<()> {
     replace_file(file, text.as_ref()).with_context(|| format!("cannot write {}", file.display()))
 }
 
-/// The scores of a vertical job as CSV: the row of the label holder's file, from 1, a value per output (a
-/// probability, a decision value where the model has none, or a number in the target's unit), and what
-/// identifies the row.
+/// The scores of a vertical job as CSV: the row of the label holder's file, from 1, a value per
+/// output (a probability, a decision value where the model has none, or a number in the target's
+/// unit), and what identifies the row.
 fn scores(
     spec: &VerticalSpec,
     finished: &VerticalFinished,

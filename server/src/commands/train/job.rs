@@ -143,8 +143,8 @@ impl LocalJob {
     }
 }
 
-/// Leaves only the reason of a rejected job, because the user knows neither the aggregator's address
-/// nor a job file.
+/// Leaves only the reason of a rejected job, because the user knows neither the aggregator's
+/// address nor a job file.
 fn shorten_rejection(error: anyhow::Error) -> anyhow::Error {
     match error.downcast_ref() {
         Some(call @ CallError::Refused { problem, .. }) if call.is(Code::BadManifest) => {
@@ -154,7 +154,8 @@ fn shorten_rejection(error: anyhow::Error) -> anyhow::Error {
     }
 }
 
-/// Fails with the cause, once a party has failed. A party that leaves makes the others fail too, and may exit after them.
+/// Fails with the cause, once a party has failed. A party that leaves makes the others fail too,
+/// and may exit after them.
 fn report_failure(
     banks: &[Bank],
     failures: &[Option<String>],

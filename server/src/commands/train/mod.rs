@@ -38,23 +38,27 @@ use super::schema::ColumnFlags;
 const NO_PROTECTION: &str =
     "all roles run on one machine, which protects nothing; real banks each run `quorate party`";
 
-/// The share of the rows that a second training holds out, if the model's own training holds out none.
+/// The share of the rows that a second training holds out, if the model's own training holds out
+/// none.
 const TRIAL_FRACTION: f64 = 0.2;
 
 /// Arguments of `quorate train`.
 #[derive(Debug, Args)]
 pub(super) struct TrainArgs {
-    /// One table for each bank, in CSV, xlsx or Parquet format. A single table is split among three simulated banks.
+    /// One table for each bank, in CSV, xlsx or Parquet format. A single table is split among three
+    /// simulated banks.
     #[arg(required = true, value_name = "TABLE")]
     files: Vec<PathBuf>,
     /// Column to predict.
     #[arg(long, value_name = "COLUMN", required_unless_present = "schema")]
     target: Option<String>,
-    /// Schema file to use instead of inferring one. Give it once, or once for each table in their order.
+    /// Schema file to use instead of inferring one. Give it once, or once for each table in their
+    /// order.
     #[arg(long, value_name = "FILE.toml")]
     #[arg(conflicts_with_all = ["positive", "weight", "categorical", "ignore", "keep"])]
     schema: Vec<PathBuf>,
-    /// Output file for the model. The report goes to FILE.html, and the counts for reasons to FILE.covers.json.
+    /// Output file for the model. The report goes to FILE.html, and the counts for reasons to
+    /// FILE.covers.json.
     #[arg(long, value_name = "FILE.json", default_value = "model.json", value_parser = output_file())]
     out: PathBuf,
     /// Output as JSON.
@@ -146,7 +150,8 @@ impl TrainingSummary {
     }
 }
 
-/// Trains a model and writes it. Whatever ends the command, except SIGKILL, also deletes its folder.
+/// Trains a model and writes it. Whatever ends the command, except SIGKILL, also deletes its
+/// folder.
 ///
 /// # Errors
 /// The fault of a table, a flag or a role.
@@ -248,7 +253,8 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     Ok(summary)
 }
 
-/// Trains again with validation rows, only to compare. The model does not depend on it, so a failure is a warning.
+/// Trains again with validation rows, only to compare. The model does not depend on it, so a
+/// failure is a warning.
 async fn run_trial(
     workspace: &Workspace,
     schema: &Path,
