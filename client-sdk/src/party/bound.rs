@@ -12,8 +12,9 @@ use quorate_protocols::wire::{Signed, decode, encode};
 use serde::de::DeserializeOwned;
 
 use super::PartyError;
-use super::calls::{AGGREGATOR, CallReply};
+use super::calls::CallReply;
 use super::job::JoinedJob;
+use super::state::AGGREGATOR;
 use crate::blob::BlobReader;
 use crate::sketching::sketch_ciphertext;
 use crate::store::Batch;

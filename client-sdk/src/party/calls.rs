@@ -4,12 +4,11 @@ use bytes::Bytes;
 use quorate_protocols::round::messages::{Message, Receipt, SubmitHeader};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed};
 
+use super::state::AGGREGATOR;
 use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::blob::{BlobReader, Transfer, upload};
 use crate::transport::{Ask, CallError};
-
-pub(super) const AGGREGATOR: &str = "the aggregator";
 
 /// Few attempts per request: between them the run looks whether the attempt is still open.
 pub(super) fn quick() -> Transfer {

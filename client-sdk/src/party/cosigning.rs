@@ -8,7 +8,7 @@
 //! reveals nothing further about the party's data.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_crypto::keys::VerifyKey;
@@ -26,9 +26,9 @@ use quorate_protocols::tlog::note::{CheckpointNote, NoteKey, has_gap, parse_orig
 use quorate_protocols::wire::{Name, Signed, decode, encode};
 use tokio::time::{sleep, timeout};
 
-use super::calls::AGGREGATOR;
 use super::log_records::{CHECKPOINT, CosignerRoster, DURING, LOG_KEY, ROSTER, UNLOGGED};
 use super::records::{MACHINE, RESULT};
+use super::state::AGGREGATOR;
 use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::{MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
@@ -48,15 +48,6 @@ const RETRY: Duration = Duration::from_millis(500);
 const NOTE_LINES: usize = 6;
 /// The number of exchanges in a row that may lack a proof if the owner requires cosigned logs.
 const MOST_MISSES: u32 = 3;
-
-/// The state that all jobs of a party share.
-#[derive(Default)]
-pub(super) struct PartyCosigner {
-    /// Whether the party leaves a job whose logs a quorum does not cosign.
-    pub(super) is_required: AtomicBool,
-    /// Held during an exchange, so that two jobs cannot cosign different successors of one checkpoint.
-    turn: tokio::sync::Mutex<()>,
-}
 
 /// The exchanges of one job.
 struct JobCosigner<'a> {

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::job::JoinedJob;
 use super::records::{MACHINE, RESULT};
+use super::state::Settled;
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError};
 use crate::api::listed;
 use crate::store::{Batch, StoreError};
@@ -27,13 +28,6 @@ struct EarlierCount {
     parties: Vec<Name>,
     /// Jobs with other parties: once a sum of this one is opened, its owner has agreed to these parties in their place.
     instead: Vec<String>,
-}
-
-/// The last note that this process has made or found, while it stands.
-pub(super) struct Settled {
-    job: String,
-    round: u32,
-    parties: Vec<Name>,
 }
 
 impl JoinedJob<'_> {

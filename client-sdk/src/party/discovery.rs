@@ -12,9 +12,10 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
 use quorate_protocols::workload::{Purpose, Workload};
 
 use super::reuse_guard::PLAINTEXT;
+use super::state::AGGREGATOR;
 use super::training::plaintext;
 use super::{
-    Party, PartyCore, PartyError, PartyEvent, calls, check_package, load_package, records, vertical,
+    Party, PartyCore, PartyError, PartyEvent, check_package, load_package, records, vertical,
 };
 use crate::api::{
     Hex32, JobStatus, MAX_JSON_BYTES, MAX_OFFERS, Offer, Offered, PackagesRequest, from_json,
@@ -78,7 +79,7 @@ impl Party {
         &self,
         mut jobs: &[Hex32],
     ) -> Result<BTreeMap<Hex32, Manifest>, PartyError> {
-        let (peer, mut manifests) = (calls::AGGREGATOR, BTreeMap::new());
+        let (peer, mut manifests) = (AGGREGATOR, BTreeMap::new());
         while !jobs.is_empty() {
             let mut request = PackagesRequest::default();
             request.jobs.extend(jobs.iter().take(MAX_OFFERS));
@@ -217,7 +218,7 @@ impl Party {
     /// # Errors
     /// [`PartyError::Call`].
     pub async fn offer(&self, jobs: &[Hex32]) -> Result<Option<Hex32>, PartyError> {
-        let peer = calls::AGGREGATOR;
+        let peer = AGGREGATOR;
         let jobs: Vec<Hex32> = jobs.iter().take(MAX_OFFERS).copied().collect();
         let first = jobs.first().copied();
         let offer = Offer { party: self.inner.name.clone(), jobs };

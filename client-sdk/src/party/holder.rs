@@ -20,10 +20,11 @@ use quorate_protocols::round::messages::{
 use quorate_protocols::round::party::RoundPartyEvent;
 use quorate_protocols::wire::Signed;
 
-use super::calls::{AGGREGATOR, CallReply, quick};
+use super::calls::{CallReply, quick};
 use super::event::elapsed_ms;
 use super::job::JoinedJob;
 use super::records::keep;
+use super::state::AGGREGATOR;
 use super::{PartyError, PartyEvent};
 use crate::api::{Hex32, key_mark};
 use crate::blob::{BlobReader, Transfer, download};

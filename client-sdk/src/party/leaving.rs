@@ -6,8 +6,8 @@ use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::Leave;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, decode};
 
-use super::calls::AGGREGATOR;
 use super::data::NoColumn;
+use super::state::AGGREGATOR;
 use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::clock::now_ms;

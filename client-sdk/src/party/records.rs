@@ -9,6 +9,9 @@ use crate::api::Hex32;
 use crate::blob::{Blob, BlobReader};
 use crate::store::Batch;
 
+/// Kind of the empty records of jobs that ended early because their model came back, by job.
+pub(super) const CONVERGED: &str = "job-converged";
+
 pub(super) const MACHINE: &str = "party";
 /// Leaf lists of stored vectors, by namespace and root.
 pub(super) const BULK: &str = "bulk";

@@ -16,9 +16,9 @@ use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
 use quorate_protocols::workload::Purpose;
 
-use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
 use super::records::{MACHINE, RESULT};
+use super::state::AGGREGATOR;
 use super::{PartyCore, PartyError};
 use crate::api::Hex32;
 use crate::machine::log_line;

@@ -16,9 +16,10 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, decode_first, e
 use quorate_protocols::workload::Purpose;
 use tokio::sync::watch;
 
-use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
+use super::records::CONVERGED;
 use super::records::{BULK, GARBAGE, RESULT, kept, records, sum_space};
+use super::state::AGGREGATOR;
 use super::totals::{DOUBTED, UNTAGGED, VERIFIED};
 use super::{PartyError, PartyEvent, SumResult};
 use crate::api::{
@@ -35,8 +36,6 @@ use crate::vectors::{self, bulk_info, load_state, store_job_state};
 
 /// Kind of the records of jobs whose model this party took from the aggregator, by job.
 pub(super) const SIGNED_MODEL: &str = "signed-model";
-/// Kind of the empty records of jobs that ended early because their model came back, by job.
-pub(super) const CONVERGED: &str = "job-converged";
 
 /// A long sum that follows a view in the same response and was not read yet.
 #[derive(Default)]

@@ -15,10 +15,10 @@ use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Name, Signed, encode};
 
-use super::calls::AGGREGATOR;
 use super::differencing_guard::COUNTED;
 use super::job::JoinedJob;
 use super::records::MACHINE;
+use super::state::AGGREGATOR;
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::accountant::Accountant;
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};

@@ -4,9 +4,8 @@
 //! The aggregator can claim that a party or service is too old for tags. So a party asks the authorities, and leaves if they all
 //! deny it or its owner requires verification. Otherwise it warns and logs.
 
-use std::collections::HashMap;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use quorate_crypto::keys::SharedKey;
 use quorate_crypto::merkle::Hash;
@@ -20,10 +19,10 @@ use quorate_protocols::round::totals::{
 };
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
 
-use super::calls::AGGREGATOR;
 use super::job::JoinedJob;
+use super::records::CONVERGED;
 use super::records::{RESULT, result_key};
-use super::sums::CONVERGED;
+use super::state::AGGREGATOR;
 use super::{Party, PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::keys::MAX_CERTIFICATE_BYTES;
@@ -40,41 +39,6 @@ pub(super) const DOUBTED: &str =
 
 /// Kind of the empty records of the jobs in which this party has verified every total that it used, by job.
 pub(super) const VERIFIED: &str = "totals-verified";
-
-/// A party's keys for tags. They live in memory, because the authorities give the same shares again.
-#[derive(Default)]
-pub(super) struct TagKeys {
-    is_required: AtomicBool,
-    /// By job; `None` if an authority has no share.
-    known: Mutex<HashMap<Hash, Option<Arc<TagKey>>>>,
-}
-
-impl TagKeys {
-    fn lock(&self) -> MutexGuard<'_, HashMap<Hash, Option<Arc<TagKey>>>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn forget(&self, job: &Hash) {
-        self.lock().remove(job);
-    }
-
-    /// Rejects going on without verification, if the owner requires it.
-    pub(super) fn check_optional(&self, why: &str) -> Result<(), Rejection> {
-        if !self.is_required.load(Ordering::Relaxed) {
-            return Ok(());
-        }
-        let why = format!("this party requires verified totals (--require-verified), but {why}");
-        Err(Rejection::new(Code::BelowMinima, why))
-    }
-
-    /// Rejects a job whose totals can have no tags, if the owner requires them.
-    pub(super) fn check(&self, manifest: &Manifest) -> Result<(), Rejection> {
-        if manifest.allows_tags() {
-            return Ok(());
-        }
-        self.check_optional("only sums under pad, rlwe or ddh-mcfe have them, and no sealed, vertical or payments job")
-    }
-}
 
 impl Party {
     /// Sets whether this party leaves a job with [`Code::BelowMinima`] instead of using a total that it cannot verify.

@@ -1,14 +1,14 @@
 //! The authorities as a party knows them. One may get new keys while the party runs: the next job names
 //! them, and the party then follows to them from those that it knows.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, RwLock};
 
 use quorate_protocols::enrol::Enrolled;
-use quorate_protocols::job::{AcceptancePolicy, AuthorityKey, Manifest};
+use quorate_protocols::job::{AcceptancePolicy, AuthorityKey};
 use quorate_protocols::wire::Signed;
 
-use super::{PartyCore, PartyError};
-use crate::keys::{self, PinnedAuthority};
+use super::PartyError;
+use crate::keys::PinnedAuthority;
 
 /// What is known of the authorities now.
 pub(super) struct Trusted {
@@ -51,7 +51,7 @@ impl Trusted {
         self.authorities.iter().any(|known| known.key == *key)
     }
 
-    fn certificate(&self, key: &AuthorityKey) -> Option<&Signed<Enrolled>> {
+    pub(super) fn certificate(&self, key: &AuthorityKey) -> Option<&Signed<Enrolled>> {
         self.certificates.iter().find(|signed| {
             signed.peek().is_ok_and(|certificate| {
                 certificate.authority == key.name
@@ -65,54 +65,12 @@ impl Trusted {
 
 /// A party's authorities, and what its owner accepts.
 pub(super) struct TrustedAuthorities {
-    own: AcceptancePolicy,
-    now: RwLock<Arc<Trusted>>,
+    pub(super) own: AcceptancePolicy,
+    pub(super) now: RwLock<Arc<Trusted>>,
 }
 
 impl TrustedAuthorities {
     pub(super) fn new(own: AcceptancePolicy, trusted: Trusted) -> Self {
         Self { own, now: RwLock::new(Arc::new(trusted)) }
-    }
-}
-
-impl PartyCore {
-    pub(super) fn trusted(&self) -> Arc<Trusted> {
-        Arc::clone(&self.authorities.now.read().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    /// Every authority's certificate of this party's keys, in manifest order.
-    pub(super) fn certificates_for(
-        &self,
-        manifest: &Manifest,
-    ) -> Result<Vec<Signed<Enrolled>>, PartyError> {
-        let trusted = self.trusted();
-        let certificates = manifest.authorities.iter().map(|authority| {
-            trusted.certificate(authority).cloned().ok_or_else(|| {
-                PartyError::Config(format!("not enrolled at authority {}", authority.name))
-            })
-        });
-        certificates.collect()
-    }
-
-    /// Follows authorities that got new keys, if the manifest names such.
-    pub(super) async fn follow_authorities(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        let trusted = self.trusted();
-        let renewed = |key: &AuthorityKey| {
-            !trusted.knows(key)
-                && trusted.authorities.iter().any(|known| known.key.name == key.name)
-        };
-        if !manifest.authorities.iter().any(renewed) {
-            return Ok(());
-        }
-        let mut authorities = Vec::with_capacity(trusted.authorities.len());
-        for known in &trusted.authorities {
-            authorities.push(keys::meet_authority(&self.store, &self.http, &known.url).await?.0);
-        }
-        keys::enrol(&self.store, &self.http, &self.name, &authorities).await?;
-        keys::load_hybrid_keys(&self.store, &self.name, &self.keys).await?;
-        let certificates = keys::all_certificates(&self.store).await?;
-        let next = Trusted::new(authorities, certificates, self.authorities.own.clone())?;
-        *self.authorities.now.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);
-        Ok(())
     }
 }

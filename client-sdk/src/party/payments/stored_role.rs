@@ -17,8 +17,8 @@ use quorate_protocols::stored::Stored;
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use super::super::calls::AGGREGATOR;
 use super::super::calls::CallReply;
+use super::super::state::AGGREGATOR;
 use super::super::{PartyCore, PartyError, PartyEvent};
 use crate::accountant::BudgetError;
 use crate::api::Hex32;

@@ -8,8 +8,8 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
 use crate::api::{Hex32, VerticalQuery, VerticalView};
 use crate::blob::BlobReader;
 use crate::clock::now_ms;
-use crate::party::calls::AGGREGATOR;
 use crate::party::calls::CallReply;
+use crate::party::state::AGGREGATOR;
 use crate::party::{PartyCore, PartyError};
 use crate::transport::{Ask, CallError};
 

@@ -27,7 +27,7 @@ use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::blob::BlobReader;
 use crate::host::Host;
-use crate::party::calls::AGGREGATOR;
+use crate::party::state::AGGREGATOR;
 use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
 use crate::store::Batch;
 use crate::table_memory::TableMemory;

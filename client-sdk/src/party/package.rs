@@ -1,0 +1,85 @@
+//! Implements how a party fetches and checks a job's package.
+
+use bytes::Bytes;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::JobPackage;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, decode};
+
+use super::error::PartyError;
+use super::event::PartyEvent;
+use super::state::PartyCore;
+use crate::api::Hex32;
+use crate::backoff::Backoff;
+use crate::transport::{Ask, CallError};
+
+/// Fetches the package of a job to join, waiting until every authority approved. A new job must not name people or accounts.
+pub(super) async fn fetch_package(
+    inner: &PartyCore,
+    job: &Hex32,
+) -> Result<JobPackage, PartyError> {
+    let package = load_package(inner, job).await?;
+    inner.sealing.check(&package.manifest)?;
+    inner.tag_keys.check(&package.manifest)?;
+    inner.check_values(&package.manifest).await?;
+    Ok(package)
+}
+
+/// Fetches a job's package, waiting until every authority approved.
+pub(super) async fn load_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
+    let known = inner.last_package.lock().await.clone();
+    if let Some((_, answer)) = known.filter(|(known, _)| known == job) {
+        // The party's keys and pins can have changed since.
+        return check_package(inner, job, &answer).await;
+    }
+    let peer = "the aggregator";
+    let ask = Ask::get(format!("{}/package", inner.job_url(job)));
+    let mut backoff = Backoff::new();
+    let answer: Bytes = loop {
+        match inner.http.insist(peer, &ask, MAX_MESSAGE_BYTES).await {
+            Err(error) if error.is(Code::WrongState) => {
+                inner.report(&PartyEvent::Waiting { why: error.to_string() });
+                backoff.wait().await;
+            }
+            done => break done?,
+        }
+    };
+    let package = check_package(inner, job, &answer).await?;
+    // A package with a false approval must not keep the party from fetching the true one.
+    if package.verify().is_ok() {
+        *inner.last_package.lock().await = Some((*job, answer));
+    }
+    Ok(package)
+}
+
+/// Decodes a package, and checks that it belongs to `job` and to this party's services.
+pub(super) async fn check_package(
+    inner: &PartyCore,
+    job: &Hex32,
+    answer: &[u8],
+) -> Result<JobPackage, PartyError> {
+    let peer = "the aggregator";
+    let package: JobPackage = decode(answer).map_err(|e| CallError::bad_answer(peer, &e))?;
+    let manifest = &package.manifest;
+    let refuse = |why: &str| Err(Rejection::new(Code::BadManifest, why).into());
+    if manifest.hash() != Hash::from(*job) {
+        return refuse("the manifest belongs to another job");
+    }
+    // A party that joined a job before the aggregator replaced its key must still learn how the job ended.
+    let is_in = inner.store.has_machine(&job.to_string()).await?;
+    if manifest.tenant != inner.tenant || (manifest.aggregator != inner.aggregator && !is_in) {
+        return refuse("the manifest names another tenant or aggregator than this party's");
+    }
+    inner.follow_authorities(manifest).await?;
+    let trusted = inner.trusted();
+    let counts = |key| trusted.is_current(key) || (is_in && trusted.knows(key));
+    if !manifest.authorities.iter().all(counts) {
+        return Err(Rejection::new(
+            Code::BelowMinima,
+            "the manifest names an authority at which this party is not enrolled, or a key that the authority has \
+             replaced since; check --authority, or create the job again",
+        )
+        .into());
+    }
+    Ok(package)
+}

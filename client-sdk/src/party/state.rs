@@ -1,0 +1,239 @@
+//! Implements a party's state, which all its jobs share. The other files add methods to it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use quorate_crypto::keys::VerifyKey;
+use quorate_protocols::internal::SALT_HEADER;
+use quorate_protocols::job::{Manifest, RosterEntry};
+use quorate_protocols::machine::{AuditEvent, Output};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::role::Role;
+use quorate_protocols::round::messages::{Join, Message};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name};
+
+use super::error::PartyError;
+use super::event::PartyEvent;
+use super::log_throttle::LogThrottle;
+use super::running_jobs::RunningJobs;
+use super::sealing_policy::SealingPolicy;
+use super::tag_keys::TagKeys;
+use super::trusted::TrustedAuthorities;
+use crate::accountant::{Accountant, BudgetError};
+use crate::api::{AcceptedSubmissions, Hex32};
+use crate::clock::now_ms;
+use crate::host::{Host, RoleStep};
+use crate::identity::StoredIdentity;
+use crate::keys;
+use crate::machine::{Recorder, log_line, rejected};
+use crate::store::{Batch, Store};
+use crate::transport::{Ask, Transport};
+use crate::vectors::EngineError;
+
+pub(super) const AGGREGATOR: &str = "the aggregator";
+
+/// The account of a party that keeps one for all its data.
+pub const DEFAULT_DATA_SET: &str = "default";
+
+/// Clocks further apart than this are reported.
+const MAX_SKEW_MS: u64 = 30_000;
+
+/// A future that is compiled in this crate. An `async fn` is compiled again in each crate that awaits it, so the public
+/// functions await private ones that return this type.
+pub(super) type Compiled<'a, T> = BoxFuture<'a, Result<T, PartyError>>;
+
+/// A connected party; clones share it.
+#[derive(Clone)]
+pub struct Party {
+    pub(super) inner: Arc<PartyCore>,
+}
+
+pub(super) struct PartyCore {
+    pub(super) store: Store,
+    pub(super) http: Transport,
+    pub(super) name: Name,
+    pub(super) keys: StoredIdentity,
+    pub(super) entry: RosterEntry,
+    pub(super) tenant: Name,
+    pub(super) aggregator_url: String,
+    pub(super) aggregator: VerifyKey,
+    pub(super) authorities: TrustedAuthorities,
+    pub(super) allow_repeated_plaintexts: bool,
+    pub(super) data_set: Name,
+    /// Held while it is noted with whom the data set is counted.
+    pub(super) counting: tokio::sync::Mutex<Option<Settled>>,
+    /// Held while the history of a data set changes.
+    pub(super) table_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Whether every authority knows that a small change of a table is no companion.
+    pub(super) marks_small_changes: bool,
+    pub(super) ledgers: Accountant,
+    pub(super) noise_seed: Option<[u8; 32]>,
+    pub(super) replayable: bool,
+    pub(super) events: Arc<LogThrottle>,
+    /// Whether the aggregator takes headers with an extension.
+    pub(super) extends: AtomicBool,
+    /// Whether the owner agrees that the only other party learns this one's own figures.
+    pub(super) seen_alone: AtomicBool,
+    pub(super) sealing: SealingPolicy,
+    pub(super) tag_keys: TagKeys,
+    pub(super) cosigner: PartyCosigner,
+    pub(super) running: RunningJobs,
+    /// The job whose package was fetched last, and that package. Joining reads it three times, and it never changes.
+    pub(super) last_package: tokio::sync::Mutex<Option<(Hex32, Bytes)>>,
+}
+
+/// The last note that this process has made or found, while it stands.
+pub(super) struct Settled {
+    pub(super) job: String,
+    pub(super) round: u32,
+    pub(super) parties: Vec<Name>,
+}
+
+/// The state that all jobs of a party share.
+#[derive(Default)]
+pub(super) struct PartyCosigner {
+    /// Whether the party leaves a job whose logs a quorum does not cosign.
+    pub(super) is_required: AtomicBool,
+    /// Held during an exchange, so that two jobs cannot cosign different successors of one checkpoint.
+    pub(super) turn: tokio::sync::Mutex<()>,
+}
+
+impl PartyCore {
+    pub(super) fn report(&self, event: &PartyEvent) {
+        self.events.say(event);
+    }
+
+    /// Whether the aggregator takes headers with an extension.
+    pub(super) fn takes_extensions(&self) -> bool {
+        self.extends.load(Ordering::Relaxed)
+    }
+
+    /// Whether the owner agrees that others may learn this party's own figures.
+    pub(super) fn is_seen_alone(&self) -> bool {
+        self.allow_repeated_plaintexts || self.seen_alone.load(Ordering::Relaxed)
+    }
+
+    /// Asks the aggregator what it accepts: another version may have taken its place.
+    pub(super) async fn ask_accepted(&self) -> Result<(), PartyError> {
+        let answer = keys::ask_aggregator(&self.http, &self.aggregator_url).await?;
+        self.accept(answer.accepts);
+        Ok(())
+    }
+
+    /// # Security
+    /// An aggregator can falsely report an old version. The hash of a ciphertext then helps only all authorities together, and
+    /// with the aggregator they can read everything anyway. [`PartyCore::check_downgrade`] protects the versions of tables.
+    pub(super) fn accept(&self, accepts: AcceptedSubmissions) {
+        let extends = accepts.takes_extensions();
+        if self.extends.swap(extends, Ordering::Relaxed) && !extends {
+            tracing::warn!(
+                "the aggregator runs an older version: the authorities together could test guesses of this party's \
+                 numbers. Ask its operator to upgrade it"
+            );
+        }
+    }
+
+    /// Refuses a new job whose exact counts would show this party's own to the only other one, unless the owner agreed.
+    pub(super) fn check_seen_alone(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        if manifest.shows_lone_party() && !self.is_seen_alone() {
+            return Err(PartyError::SeenAlone { title: manifest.title.clone() });
+        }
+        Ok(())
+    }
+
+    pub(super) fn job_url(&self, job: &Hex32) -> String {
+        format!("{}/v1/jobs/{job}", self.aggregator_url)
+    }
+
+    pub(super) fn recorder<'a>(&'a self, job: &'a str) -> Recorder<'a> {
+        let (store, accountant) = (&self.store, &self.ledgers);
+        Recorder { store, ledgers: accountant, actor: self.name.as_str(), job }
+    }
+
+    /// Handles an event and applies the step together with `rows`.
+    pub(super) async fn handle<R: Role>(
+        &self,
+        about: (&str, Option<u32>),
+        host: &mut Host<R>,
+        event: R::Event,
+        rows: Batch,
+    ) -> Result<Result<Vec<Output<Message, R::Work>>, Rejection>, PartyError> {
+        let step = host.prepare(&self.keys.identity, event).await;
+        let step = step.map_err(|_| EngineError::Interrupted)??;
+        self.apply(about, host, step.with_rows(rows)).await
+    }
+
+    /// Applies a step of `job` in `round`. If the machine rejected the event, logs and returns the rejection.
+    pub(super) async fn apply<R: Role>(
+        &self,
+        (job, round): (&str, Option<u32>),
+        host: &mut Host<R>,
+        step: RoleStep<R>,
+    ) -> Result<Result<Vec<Output<Message, R::Work>>, Rejection>, PartyError> {
+        let outputs = match host.apply(self.recorder(job), step).await {
+            Ok(applied) => applied.outputs,
+            Err(error) => return Err(self.unpaid((job, round), error).await?),
+        };
+        let Some(rejection) = rejected(&outputs).cloned() else { return Ok(Ok(outputs)) };
+        self.recorder(job).log(&outputs).await?;
+        let (code, detail) = (rejection.code.as_str().to_owned(), rejection.detail.clone());
+        self.report(&PartyEvent::Refused { code, detail });
+        Ok(Err(rejection))
+    }
+
+    /// Why something is not charged; logged and reported when the budget is spent.
+    pub(super) async fn unpaid(
+        &self,
+        (job, round): (&str, Option<u32>),
+        error: BudgetError,
+    ) -> Result<PartyError, PartyError> {
+        let rejection = match error {
+            BudgetError::Refused(rejection) => rejection,
+            BudgetError::Store(error) => return Err(error.into()),
+        };
+        let audit_event =
+            AuditEvent { round, ..AuditEvent::job("budget.spent", rejection.detail.clone()) };
+        let audit_event = log_line(job, self.name.as_str(), &audit_event);
+        self.store.commit(Batch::new().fact(audit_event)).await?;
+        let (round, detail) = (round.unwrap_or(0), rejection.detail.clone());
+        self.report(&PartyEvent::BudgetSpent { round, detail });
+        Ok(rejection.into())
+    }
+
+    /// Asks to take part, or to be invited from the next attempt on.
+    pub(super) async fn ask_in(&self, job: &Hex32, manifest: &Manifest) -> Result<(), PartyError> {
+        let certificates = self.certificates_for(manifest)?;
+        let join = Join { manifest: manifest.hash(), entry: self.entry.clone(), certificates };
+        let join = join.signed(&self.keys.identity).to_wire();
+        let key = self.find_tag_key(job, manifest).await?;
+        let offer = key.map(|key| format!("?tag_key={}", key.id())).unwrap_or_default();
+        let ask = Ask::post(format!("{}/parties{offer}", self.job_url(job)), join);
+        let ask = ask.with_header(SALT_HEADER, "1".to_owned());
+        match self.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
+            // The job is over, as the next view will say.
+            Err(error) if error.is(Code::WrongState) => Ok(()),
+            done => Ok(done.map(drop)?),
+        }
+    }
+
+    /// `theirs` was read between our clock's `sent` and now.
+    pub(super) fn check_clock(&self, peer: &str, sent: u64, theirs: u64) {
+        let now = now_ms();
+        if theirs.saturating_add(MAX_SKEW_MS) < sent || theirs > now.saturating_add(MAX_SKEW_MS) {
+            let skew_ms =
+                i64::try_from(theirs).unwrap_or(i64::MAX) - i64::try_from(now).unwrap_or(i64::MAX);
+            tracing::warn!(peer, skew_ms, "clocks differ by over 30 seconds");
+            self.report(&PartyEvent::ClockSkew { peer: peer.to_owned(), skew_ms });
+        }
+    }
+}
+
+/// Runs a computation on the blocking pool.
+pub(super) async fn off_thread<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, PartyError> {
+    let done = crate::ports::compute(work).await;
+    done.map_err(|_| EngineError::Interrupted.into())
+}
