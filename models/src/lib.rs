@@ -12,6 +12,7 @@ mod legacy;
 pub mod numbers;
 pub mod payments;
 mod remark;
+mod replacing;
 pub mod result_file;
 #[cfg(any(test, feature = "testkit"))]
 #[path = "sample_jobs_tests.rs"]

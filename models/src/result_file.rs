@@ -1,7 +1,7 @@
 //! Files of results: replaced as a whole, and never a model by something that is none.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io::{self};
 use std::path::{Path, PathBuf};
 
 use quorate_protocols::json::Hex32;
@@ -9,6 +9,8 @@ use serde_json::Value;
 
 use crate::learn::data::Dataset;
 use crate::learn::model_file::ModelFile;
+pub use crate::replacing::replace_file;
+use crate::replacing::write_beside;
 
 /// What a file of a result is good for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -49,61 +51,6 @@ pub fn write_result(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathB
     }
     replace_file(file, content)?;
     Ok(file.to_owned())
-}
-
-pub(crate) fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathBuf> {
-    let mut place = file.to_owned();
-    if file.is_file() {
-        let id: String = job.to_string().chars().take(8).collect();
-        let mut name = file.file_stem().unwrap_or_default().to_owned();
-        name.push(format!("-{id}"));
-        if let Some(extension) = file.extension() {
-            name.push(".");
-            name.push(extension);
-        }
-        place.set_file_name(name);
-    }
-    replace_file(&place, content)?;
-    Ok(place)
-}
-
-/// Writes a file so that others see either the old content or the new one.
-///
-/// # Errors
-/// When the file cannot be written.
-pub fn replace_file(file: &Path, content: &[u8]) -> io::Result<()> {
-    // Of a link the file behind it is replaced.
-    let file = &fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
-    let before = fs::metadata(file).ok();
-    if before.as_ref().is_some_and(|before| !before.is_file()) {
-        return fs::write(file, content);
-    }
-    let mut random = [0; 8];
-    getrandom::fill(&mut random).map_err(io::Error::other)?;
-    let mut name = file.file_name().unwrap_or_default().to_owned();
-    name.push(format!(".{}.part", hex::encode(random)));
-    let new = file.with_file_name(name);
-    let written = fs::File::create_new(&new).and_then(|mut to| {
-        if let Some(before) = &before {
-            to.set_permissions(before.permissions())?;
-        }
-        to.write_all(content)?;
-        to.sync_all()
-    });
-    let replaced = written.and_then(|()| fs::rename(&new, file));
-    if replaced.is_err() {
-        drop(fs::remove_file(&new));
-    }
-    match (replaced, before) {
-        // A folder may take no new file, and a file that is mounted by itself cannot be replaced.
-        (Err(error), Some(_)) if is_about_folder(&error) => fs::write(file, content),
-        (replaced, _) => replaced,
-    }
-}
-
-fn is_about_folder(error: &io::Error) -> bool {
-    use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
-    matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | ResourceBusy)
 }
 
 #[cfg(test)]

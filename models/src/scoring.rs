@@ -2,15 +2,11 @@
 
 use quorate_protocols::workload::Schema;
 
-use crate::internal::is_mostly_lost;
 use crate::learn::LearnError;
 use crate::learn::data::{Dataset, UnusableValues};
-use crate::learn::units::doubt_units;
+pub use crate::learn::units::MOST_LOST;
+use crate::learn::units::{doubt_units, is_mostly_lost};
 use crate::table::{OwnColumns, Table, name_key};
-
-/// The share of a column's values that may be clipped or unknown to the schema before its owner is asked about other
-/// units and texts.
-pub const MOST_LOST: f64 = 0.5;
 
 /// What to do about a column that loses much.
 pub const OTHERWISE: &str = "If the file uses different units or values than the job, declare them in a schema \

@@ -7,11 +7,13 @@ use std::sync::OnceLock;
 use quorate_protocols::model::ModelState;
 
 use super::LearnError;
-use super::compare::MOST_SCORED;
 use super::data::Dataset;
 use super::shards::{RowTask, ShardedRows};
 use crate::cores::{on_all_cores, sum_on_cores};
 use crate::scratch::{Piece, Scratch};
+
+/// Rows that are scored to learn how many cases a joint model expects.
+pub(super) const MOST_SCORED: usize = 20_000;
 
 /// Most rows of a [sample](RowBlocks::sample).
 const SAMPLE_ROWS: usize = 1 << 17;

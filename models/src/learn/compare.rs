@@ -7,6 +7,7 @@ use quorate_protocols::workload::{BoostSpec, FINE_BINS, Schema, Workload, Worklo
 use serde::{Deserialize, Serialize};
 
 use super::LearnError;
+use super::blocks::MOST_SCORED;
 use super::data::{Dataset, real_value};
 use super::held_out::{Bins, Evaluation};
 use super::learner::{HeldOutParts, learner};
@@ -18,8 +19,6 @@ use super::words::figure;
 /// Fewer held-out rows, or of two classes fewer of one, tell nothing.
 const LEAST_ROWS: usize = 10;
 
-/// Rows that are scored to learn how many cases a joint model expects.
-pub(super) const MOST_SCORED: usize = 20_000;
 /// Times the odds of a case in a party's own rows from which the odds that the joint model expects are doubtful.
 const MOST_TIMES_OWN: f64 = 5.0;
 

@@ -11,6 +11,7 @@ use super::export::{
     DecisionTree, LinkFunction, ModelSums, PortableModel, edge_where, portable_columns,
 };
 use super::learner::{Learner, Model, NewLearner, RoundInput};
+use super::metrics::strongest;
 use super::model_file::ModelFile;
 
 /// A party that counts for a decision tree.
@@ -378,17 +379,6 @@ impl Bayes {
         }
         scores
     }
-}
-
-/// Position of the largest value; of equal ones the first.
-pub(super) fn strongest(scores: &[f64]) -> u32 {
-    let mut best = (0, f64::NEG_INFINITY);
-    for (class, score) in (0u32..).zip(scores) {
-        if *score > best.1 {
-            best = (class, *score);
-        }
-    }
-    best.0
 }
 
 // The names in released versions.

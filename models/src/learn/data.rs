@@ -14,7 +14,7 @@ pub use super::infer::{
 pub use crate::table::{Table, is_missing, number};
 
 use super::LearnError;
-use super::roles::read_role;
+use super::role_column::read_role;
 use crate::table::{
     Cell, CellValue, ColumnNumbers, Dates, DerivedTimes, LevelIndex, canonical, range,
 };

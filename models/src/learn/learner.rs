@@ -8,13 +8,12 @@ use serde_json::Value;
 
 use super::LearnError;
 use super::blocks::RowBlocks;
-use super::counts::strongest;
 use super::data::Dataset;
 use super::export::{ExportFormat, ExportedModel, PortableModel};
-use super::metrics::Metrics;
+use super::metrics::{Metrics, strongest};
 use super::model_file::ModelFile;
+pub use super::presets::{STATISTICS, USUAL};
 use super::reasons::Reasons;
-use super::{boost, stats, train};
 
 /// A model at some point of its training.
 #[derive(Clone, Copy)]
@@ -312,12 +311,6 @@ pub struct JobPreset {
     /// The training.
     pub workload: fn(Schema, &TrainingRequest) -> Workload,
 }
-
-/// The models that need no settings, the usual one first.
-pub const USUAL: &[JobPreset] = &[train::LOGISTIC, train::SVM, train::MLP, boost::USUAL];
-
-/// What needs no model.
-pub const STATISTICS: JobPreset = stats::USUAL;
 
 // The names in released versions.
 #[doc(hidden)]

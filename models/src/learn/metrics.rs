@@ -6,7 +6,6 @@ use quorate_protocols::workload::Workload;
 use serde::Serialize;
 
 use super::LearnError;
-use super::counts::strongest;
 use super::data::Dataset;
 use super::learner::{Learner, Model, learner};
 
@@ -184,6 +183,17 @@ pub fn average_precision(scores: &[f64], positive: &[bool]) -> f64 {
         area += new as f64 * found as f64 / taken as f64;
     }
     area / found as f64
+}
+
+/// Position of the largest value; of equal ones the first.
+pub(super) fn strongest(scores: &[f64]) -> u32 {
+    let mut best = (0, f64::NEG_INFINITY);
+    for (class, score) in (0u32..).zip(scores) {
+        if *score > best.1 {
+            best = (class, *score);
+        }
+    }
+    best.0
 }
 
 #[cfg(test)]

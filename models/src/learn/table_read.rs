@@ -363,3 +363,11 @@ mod tests {
         );
     }
 }
+
+/// Returns every row of `table` as a job of `workload` reads it. Rows without a label do not [count](Dataset::is_counted).
+///
+/// # Errors
+/// [`LearnError::Data`] when a column is absent, [`LearnError::State`] when the job takes no table.
+pub fn read_all_rows(table: &Table, workload: &Workload) -> Result<Dataset, LearnError> {
+    TableRead::new(table, workload)?.rows.gather(1)
+}

@@ -4,7 +4,13 @@
 use quorate_protocols::workload::{ColumnPart, Schema};
 
 use super::data::Dataset;
+use super::data::UnusableValues;
 use crate::remark::{Remark, RemarkKind, into_texts};
+use crate::schema_file::agreement::FEW_LEVELS;
+
+/// The share of a column's values that may be clipped or unknown to the schema before its owner is asked about other
+/// units and texts.
+pub const MOST_LOST: f64 = 0.5;
 
 /// Fewer rows may all be small by chance.
 const LEAST_ROWS: usize = 100;
@@ -42,6 +48,15 @@ pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> 
     let what = "all numbers are below a hundredth of the largest values that the model expects. If \
                 your file uses a different unit, declare it in your schema file (`units`)";
     small.map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, what)).collect()
+}
+
+/// Returns whether a column has lost so many values that its units or spellings are probably wrong.
+#[must_use]
+pub fn is_mostly_lost(schema: Option<&Schema>, loss: &UnusableValues) -> bool {
+    // A category with many levels, such as merchants, may have most of its rows in rare ones.
+    let levels = schema.and_then(|schema| schema.category(&loss.column));
+    let has_long_tail = levels.is_some_and(|(_, levels)| levels.len() > FEW_LEVELS);
+    loss.share() > if has_long_tail { 0.95 } else { MOST_LOST }
 }
 
 #[cfg(test)]

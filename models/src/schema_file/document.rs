@@ -311,3 +311,9 @@ fn write_kind(kind: &ColumnKind, traits: ColumnTraits) -> String {
         _ => write(&json!(kind)),
     }
 }
+
+/// Returns how a job's schema goes beyond a party's own schema file, in a way that could aim a training at one row.
+#[must_use]
+pub fn find_aimed_schema(own: &SchemaDocument, workload: &Workload) -> Option<String> {
+    own.find_aim(workload)
+}

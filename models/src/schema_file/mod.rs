@@ -6,7 +6,7 @@
 
 pub(crate) mod agreement;
 pub(crate) mod describe;
-mod document;
+pub(crate) mod document;
 pub(crate) mod keys;
 mod released;
 mod renames;

@@ -4,7 +4,7 @@ use quorate_protocols::workload::{Column, ColumnKind, ColumnRole, WeightBounds};
 
 use super::SchemaDocument;
 use crate::learn::LearnError;
-use crate::learn::roles::read_role;
+use crate::learn::role_column::read_role;
 use crate::table::{LevelIndex, Table};
 
 impl SchemaDocument {

@@ -8,7 +8,8 @@ use arrow_schema::{DataType, Field, Fields};
 use super::arrow_cells::{find_doubles, is_supported, visit_cells};
 use super::builder::check_names;
 use super::column::{CellStore, MAX_CELL};
-use super::folder::{PartLabel, match_names};
+use super::fault::PartLabel;
+use super::folder::match_names;
 use super::lazy::{LARGE_TABLE_CELLS, LazyStore};
 use super::packed::Allowance;
 use super::{

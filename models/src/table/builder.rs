@@ -3,7 +3,8 @@
 use std::collections::HashSet;
 
 use super::column::{Cell, CellStore, MAX_CELL};
-use super::folder::{PartLabel, match_names};
+use super::fault::PartLabel;
+use super::folder::match_names;
 use super::numbers::is_number;
 use super::{FileFault, ReadOptions, Reading, RowLines, Table, one_line};
 

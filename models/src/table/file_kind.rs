@@ -79,7 +79,7 @@ pub(super) fn recognise(head: &[u8], names_encoding: bool) -> Result<FileKind, F
         #[cfg(not(feature = "parquet"))]
         [0x28, 0xb5, 0x2f, 0xfd, ..]
         | [b'B', b'Z', b'h', _, b'1', b'A', ..]
-        | [0xfd, b'7', b'z', ..] => Err(super::without("zstd, bzip2 and xz", "parquet")),
+        | [0xfd, b'7', b'z', ..] => Err(super::fault::without("zstd, bzip2 and xz", "parquet")),
         [b'<', b'?', b'x', b'm', b'l', ..] => refuse("XML"),
         [b'<', next, ..] if next.is_ascii_alphabetic() || *next == b'!' => {
             refuse("a web page, despite its name")

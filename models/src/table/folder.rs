@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::FileFault;
+use super::fault::PartLabel;
 use super::input::TableSource;
 
 /// Most levels of folders. It also ends a loop of links.
@@ -24,15 +25,6 @@ impl<'a> TablePart<'a> {
     pub(super) fn whole(source: TableSource<'a>) -> Self {
         Self { source, label: PartLabel::default() }
     }
-}
-
-/// What the path of a part says. It is empty for a table in one file.
-#[derive(Clone, Debug, Default)]
-pub(super) struct PartLabel {
-    /// The path within the folder.
-    pub name: String,
-    /// Names and values of the columns in folders such as `month=2026-06`.
-    pub partition: Vec<(String, String)>,
 }
 
 /// Returns the parts of the table at `path`, sorted by name. A file is its own only part.

@@ -20,12 +20,14 @@ mod copy;
 mod dates;
 #[cfg(feature = "workbooks")]
 mod durations;
+mod fault;
 mod file_kind;
 mod fixed;
 pub(crate) mod folder;
 mod input;
 mod lazy;
 mod numbers;
+mod opening;
 mod origin;
 mod own;
 mod packed;
@@ -40,7 +42,7 @@ pub(crate) mod sketch;
 #[cfg(test)]
 mod tests;
 mod text;
-mod time_parts;
+pub(crate) mod time_parts;
 mod vectors;
 mod words;
 #[cfg(feature = "workbooks")]
@@ -49,7 +51,6 @@ mod zones;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::io;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
@@ -74,12 +75,9 @@ pub(crate) use words::{
 pub use words::{LevelIndex, spreadsheet_text};
 pub(crate) use zones::TimeZone;
 
-use builder::Builder;
-use column::{CellStore, MAX_CELL, TextCells};
+use column::{CellStore, TextCells};
 use dates::DateEvidence;
-use file_kind::FileKind;
-use folder::{PartLabel, TablePart, list_parts};
-use input::TableSource;
+use fault::{FileFault, PartLabel};
 pub(crate) use lazy::LARGE_TABLE_CELLS;
 use lazy::LazyStore;
 use numbers::{AmbiguousNumbers, Style};
@@ -136,77 +134,6 @@ impl ReadOptions {
     fn keeps_text(&self, name: &str) -> bool {
         let key = || name_key(name);
         self.texts.iter().any(|text| text == name || name_key(text) == key())
-    }
-}
-
-/// What is wrong with a file, at a line if there is one.
-#[derive(Debug)]
-struct FileFault {
-    /// The file within a folder, or nothing.
-    part: String,
-    line: Option<u64>,
-    what: String,
-    /// Whether the bytes are no UTF-8: another encoding may suit them.
-    not_utf8: bool,
-}
-
-impl FileFault {
-    fn new(what: impl Into<String>) -> Self {
-        Self { part: String::new(), line: None, what: what.into(), not_utf8: false }
-    }
-
-    fn at(line: u64, what: &str) -> Self {
-        Self { line: Some(line), ..Self::new(what) }
-    }
-
-    fn not_utf8(line: u64) -> Self {
-        Self { not_utf8: true, ..Self::at(line, "is not UTF-8; save the file as \"CSV UTF-8\"") }
-    }
-
-    fn overlong(line: u64, column: &str, text: &str) -> Self {
-        let what = format!(
-            "has a cell of {} bytes in column {column}, but at most {MAX_CELL} are allowed; shorten it, or drop the column",
-            text.len()
-        );
-        Self::at(line, &what)
-    }
-
-    fn in_part(self, part: &PartLabel) -> Self {
-        Self { part: part.name.clone(), ..self }
-    }
-
-    /// Returns the fault without the name of its table.
-    fn describe(&self) -> String {
-        let Self { part, line, what, .. } = self;
-        let colon = if part.is_empty() { "" } else { ": " };
-        let line = line.map_or_else(String::new, |line| format!("line {line} "));
-        format!("{part}{colon}{line}{what}")
-    }
-
-    /// In the file or folder `name`.
-    fn within(self, name: &str) -> LearnError {
-        LearnError::Data(format!("{name}: {}", self.describe()))
-    }
-}
-
-/// What a program says that was built without what reads a file.
-#[cfg(not(all(feature = "parquet", feature = "workbooks")))]
-fn without(what: &str, feature: &str) -> FileFault {
-    let why = "this program was built without the feature";
-    FileFault::new(format!("{why} `{feature}`, which reads {what}; save the table as CSV"))
-}
-
-impl From<io::Error> for FileFault {
-    fn from(error: io::Error) -> Self {
-        match error.kind() {
-            // What unpacks a file says so in words of its own.
-            io::ErrorKind::InvalidData
-            | io::ErrorKind::InvalidInput
-            | io::ErrorKind::UnexpectedEof => {
-                Self::new("it is cut off or damaged; copy or export it again")
-            }
-            _ => Self::new(error.to_string()),
-        }
     }
 }
 
@@ -288,24 +215,6 @@ impl fmt::Debug for Table {
     }
 }
 
-/// Returns the kind of each part. Texts and files with types do not mix, and a workbook has no parts.
-fn find_kinds(parts: &[TablePart<'_>], options: &ReadOptions) -> Result<Vec<FileKind>, FileFault> {
-    let kind =
-        |part: &TablePart<'_>| part.source.kind(options).map_err(|own| own.in_part(&part.label));
-    let kinds = parts.iter().map(kind).collect::<Result<Vec<_>, _>>()?;
-    let is_text = |at: usize| kinds[at] == FileKind::Text;
-    let differs = |at: &usize| {
-        is_text(*at) != is_text(0) || [kinds[0], kinds[*at]].contains(&FileKind::Workbook)
-    };
-    match (1..kinds.len()).find(differs) {
-        Some(other) => Err(FileFault::new(format!(
-            "{} and {} are not parts of one table, which must all be text or all be Parquet or Feather; name one file",
-            parts[0].label.name, parts[other].label.name
-        ))),
-        None => Ok(kinds),
-    }
-}
-
 /// The place of the column with this name, or of the only one that differs from it in spelling.
 fn place_of(header: &[String], name: &str) -> Result<usize, FileFault> {
     if let Some(exact) = header.iter().position(|column| column == name) {
@@ -323,129 +232,6 @@ fn place_of(header: &[String], name: &str) -> Result<usize, FileFault> {
 }
 
 impl Table {
-    /// Reads CSV, a workbook, Parquet or Feather, told apart by their content, or a folder of parts; `-` is standard input.
-    ///
-    /// # Errors
-    /// [`LearnError::Io`], or [`LearnError::Data`] that names the file, the line, what is wrong there and
-    /// what to do.
-    pub fn read(path: &Path) -> Result<Self, LearnError> {
-        Self::read_with(path, &ReadOptions::default())
-    }
-
-    /// As [`Table::read`], with what is known about the file.
-    ///
-    /// # Errors
-    /// As [`Table::read`].
-    pub fn read_with(path: &Path, options: &ReadOptions) -> Result<Self, LearnError> {
-        let name = file_name(path);
-        let io = |source| LearnError::Io { path: path.display().to_string(), source };
-        if !path.is_dir() {
-            TableSource::File(path.to_owned()).open().map_err(io)?;
-        }
-        let read = list_parts(path).and_then(|parts| Self::of(&parts, &name, options));
-        read.map_err(|fault| fault.within(&name))
-    }
-
-    /// Reads the values that the cells of a workbook store, as pandas does: a cell that shows `5 %` is 0.05. Durations
-    /// are texts, because they store no unit. Returns `None` if the file is not a workbook.
-    ///
-    /// # Errors
-    /// As [`Table::read`].
-    pub fn read_stored(path: &Path, options: &ReadOptions) -> Result<Option<Self>, LearnError> {
-        let kinds = list_parts(path).and_then(|parts| find_kinds(&parts, options));
-        if kinds.map_err(|fault| fault.within(&file_name(path)))? != [FileKind::Workbook] {
-            return Ok(None);
-        }
-        Self::read_with(path, &ReadOptions { is_stored: true, ..options.clone() }).map(Some)
-    }
-
-    /// The columns of a file without its rows. Of a text no more is read than it takes to find them.
-    ///
-    /// # Errors
-    /// As [`Table::read`], but for what is wrong with rows.
-    pub fn read_columns(path: &Path, options: &ReadOptions) -> Result<Self, LearnError> {
-        let (name, options) = (file_name(path), options.clone().of_columns());
-        let columns = || {
-            let parts = list_parts(path)?;
-            if find_kinds(&parts, &options)?[0] != FileKind::Text {
-                return Ok(Self::of(&parts, &name, &options)?.without_rows());
-            }
-            // Spark writes parts without even a header.
-            let mut found = parts.iter().map(|part| text::read_columns(part, &name, &options));
-            let first = found.next().unwrap_or_else(|| Err(FileFault::new("it is empty")));
-            first.or_else(|fault| found.find_map(Result::ok).ok_or(fault))
-        };
-        columns().map_err(|fault: FileFault| fault.within(&name))
-    }
-
-    /// The same columns without any row.
-    #[must_use]
-    pub fn without_rows(self) -> Self {
-        let stores = self.header.iter().map(|_| CellStore::new(false)).collect();
-        Self::new(self.name, self.header, stores, self.options)
-    }
-
-    /// Reads the content of a file.
-    ///
-    /// # Errors
-    /// As [`Table::read`].
-    pub fn parse(bytes: &[u8]) -> Result<Self, LearnError> {
-        Self::parse_with(bytes, &ReadOptions::default())
-    }
-
-    /// As [`Table::parse`], with what is known about the content.
-    ///
-    /// # Errors
-    /// As [`Table::read`].
-    pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Self, LearnError> {
-        let name = "the table";
-        Self::of(&[TablePart::whole(TableSource::Bytes(bytes))], name, options)
-            .map_err(|fault| fault.within(name))
-    }
-
-    /// A table that a program has in memory: `row` gives the cells of each row, from 0.
-    ///
-    /// # Errors
-    /// [`LearnError::Data`] when there is no row, a name occurs twice, or a row has too few or too many cells.
-    pub fn of_rows<'a>(
-        header: Vec<String>,
-        rows: usize,
-        options: &ReadOptions,
-        row: impl Fn(usize) -> Vec<Cell<'a>>,
-    ) -> Result<Self, LearnError> {
-        let name = "the table";
-        let build = || {
-            let mut builder = Builder::named(options, header)?;
-            for number in 0..rows {
-                builder.record(number as u64 + 1, row(number).into_iter())?;
-            }
-            builder.finish(name)
-        };
-        build().map_err(|fault: FileFault| fault.within(name))
-    }
-
-    fn of(parts: &[TablePart<'_>], name: &str, options: &ReadOptions) -> Result<Self, FileFault> {
-        let kinds = find_kinds(parts, options)?;
-        match kinds[0] {
-            FileKind::Text => text::read(parts, name, options),
-            #[cfg(feature = "workbooks")]
-            FileKind::Workbook => workbook::read(&parts[0].source, name, options),
-            #[cfg(not(feature = "workbooks"))]
-            FileKind::Workbook => Err(without("workbooks", "workbooks")),
-            #[cfg(feature = "parquet")]
-            _ => {
-                let open = |(TablePart { source, label }, kind): (&TablePart<'_>, FileKind)| {
-                    let file = arrow_files::open(source, kind).map_err(|own| own.in_part(label))?;
-                    Ok((file, label.clone()))
-                };
-                let files = parts.iter().zip(kinds).map(open).collect::<Result<_, FileFault>>()?;
-                batches::read(files, name, options)
-            }
-            #[cfg(not(feature = "parquet"))]
-            _ => Err(without("Parquet and Feather files", "parquet")),
-        }
-    }
-
     fn new(
         name: String,
         header: Vec<String>,

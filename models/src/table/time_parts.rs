@@ -272,6 +272,12 @@ impl OwnColumns {
     }
 }
 
+/// Implements [`Table::warn_of_local_times`].
+#[must_use]
+pub fn doubt_local_times(table: &Table, columns: &[Column]) -> Vec<Remark> {
+    table.doubt_local_times(columns)
+}
+
 #[cfg(test)]
 mod tests {
     use quorate_protocols::workload::Schema;

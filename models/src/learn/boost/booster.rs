@@ -5,7 +5,7 @@ mod sealed;
 use std::sync::{Arc, OnceLock};
 
 use quorate_protocols::model::{Boost, BoostTree, ModelState};
-use quorate_protocols::payload::{LOSS_BITS, SLOPE_BITS};
+use quorate_protocols::payload::LOSS_BITS;
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout, Splits};
 use serde::{Deserialize, Serialize};
 
@@ -23,9 +23,6 @@ use super::plan::{BlockProgress, NodeRequest, RoundPlan, list_values};
 use super::{SCORE_UNIT, leanings, trees};
 use crate::cores::{count_workers, fold_on_cores, on_all_cores, sum_on_cores};
 use crate::scratch::Scratch;
-
-/// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
-pub(super) const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;
 
 /// A party in the middle of a training: what it need not compute again in every round.
 #[derive(Default, Serialize, Deserialize)]

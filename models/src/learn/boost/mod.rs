@@ -21,6 +21,7 @@ use core::hint::select_unpredictable;
 
 use quorate_protocols::internal::{Binning, TreeRules};
 use quorate_protocols::model::{Boost, BoostNode, BoostSplit, BoostTree, ModelState, SCORE_BITS};
+use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::{BoostSpec, Buckets, ColumnKind, ColumnPart, Missing, Workload};
 
 pub use booster::Booster;
@@ -38,6 +39,9 @@ pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};
 use super::LearnError;
 use super::data::Dataset;
 use super::model_file::ModelFile;
+
+/// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
+const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;
 
 /// 2^-[`SCORE_BITS`]: the unit of scores.
 const SCORE_UNIT: f64 = 1.0 / (1u64 << SCORE_BITS) as f64;
@@ -271,7 +275,7 @@ fn gain(spec: &BoostSpec, tree: &BoostTree, node: &BoostNode) -> f64 {
     let worth = |node: Option<&BoostNode>| {
         let Some(node) = node else { return 0.0 };
         let weight = node.leaf as f64 * SCORE_UNIT / spec.learning_rate;
-        weight * weight * (node.hessian as f64 * booster::SLOPE_UNIT + spec.l2)
+        weight * weight * (node.hessian as f64 * SLOPE_UNIT + spec.l2)
     };
     let Some(split) = node.split else { return 0.0 };
     let [left, right] = [split.first, split.first + 1].map(|place| tree.nodes.get(place as usize));

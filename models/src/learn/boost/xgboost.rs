@@ -8,10 +8,9 @@ use serde_json::{Value, json};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
-use super::booster::SLOPE_UNIT;
 use super::covers::{OwnCovers, add_covers};
 use super::portable::{Edges, list_settings};
-use super::{SCORE_UNIT, gain, leanings, trees, unweighted};
+use super::{SCORE_UNIT, SLOPE_UNIT, gain, leanings, trees, unweighted};
 
 /// Returns the names of the features in the file of [`to_xgboost`].
 #[must_use]
