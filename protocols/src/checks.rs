@@ -205,6 +205,12 @@ pub fn disable(check: Option<Check>) {
     DISABLED.store(check.map_or(0, |check| check as u8), core::sync::atomic::Ordering::SeqCst);
 }
 
+/// Returns whether a test has switched `check` off. Without the feature `mutants`, none can.
+#[inline]
+pub(crate) fn is_disabled(check: Check) -> bool {
+    holds(check, false)
+}
+
 /// Whether `check`, whose condition came out as `condition`, lets its message pass.
 #[inline]
 #[must_use]

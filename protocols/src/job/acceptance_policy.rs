@@ -4,7 +4,7 @@ use quorate_crypto::keys::VerifyKey;
 use serde::{Deserialize, Serialize};
 
 use super::manifest::Manifest;
-use crate::checks::{Check, holds};
+use crate::checks::{Check, is_disabled};
 use crate::policy::MOST_EPSILON;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
@@ -153,7 +153,7 @@ impl AcceptancePolicy {
 
 /// Refuses a job, unless a test looks at what happens without this check.
 fn refused(why: String) -> Result<(), Rejection> {
-    if holds(Check::Minima, false) {
+    if is_disabled(Check::Minima) {
         return Ok(());
     }
     Err(Rejection::new(Code::BelowMinima, why))

@@ -65,7 +65,7 @@ use rand_core::SeedableRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
-use crate::checks::{Check, holds};
+use crate::checks::{Check, is_disabled};
 use crate::job::{AcceptanceMinimums, AuthorityKey, Manifest, RosterEntry};
 use crate::policy::noise::{add_share, room_of, scale_of};
 use crate::policy::{Charge, Mechanism, NoiseSpec, Unit};
@@ -523,7 +523,7 @@ impl PaymentsTerms {
                 _ => return Ok(()),
             }
         };
-        if holds(Check::Minima, false) {
+        if is_disabled(Check::Minima) {
             Ok(())
         } else {
             Err(Rejection::new(Code::BelowMinima, why))

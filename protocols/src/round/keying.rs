@@ -10,7 +10,7 @@ use quorate_crypto::threshold::{AUTHORITY, KeyMaking, KeyPost, KeySetup};
 use serde::{Deserialize, Serialize};
 
 use super::messages::{KeyCall, KeyPosted, KeyTranscript};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, holds, is_disabled};
 use crate::job::{AuthorityKey, Manifest, RosterEntry};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::wire::{Name, Signed, Verified, encode};
@@ -355,7 +355,7 @@ impl Keying {
             scheme.check_posts(setup, posts.get(..before).unwrap_or_default())
         });
         match checked {
-            Err(fault) if !holds(Check::KeyPosts, false) => {
+            Err(fault) if !is_disabled(Check::KeyPosts) => {
                 Err(Rejection::new(Code::BadKey, fault.why)
                     .blaming(self.culprit(manifest, fault.from)))
             }

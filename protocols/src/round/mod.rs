@@ -49,7 +49,7 @@ pub mod totals;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
 
-use crate::checks::{Check, holds};
+use crate::checks::{Check, holds, is_disabled};
 use crate::job::{Manifest, RosterEntry, roster_root};
 use crate::rejection::{Code, Culprit, Rejection};
 pub use crate::wire::message::WIRE_ID;
@@ -120,7 +120,7 @@ pub(crate) fn check_open(
     if size > manifest.max_parties || !open.roster.windows(2).all(sorted) {
         return Err(blame(Code::BadRoster, "the roster is too large or not sorted"));
     }
-    if size < manifest.floor() && !holds(Check::Floor, false) {
+    if size < manifest.floor() && !is_disabled(Check::Floor) {
         return Err(blame(manifest.floor_code(), "fewer parties are invited than the minimum"));
     }
     if !holds(Check::Label, roster_root(&open.roster) == fields.roster_root) {

@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 use super::messages::{Begin, OpenRun, ServerPair, malformed};
 use super::round::{HEAD, SealedRound, read_words, write_words};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, holds, is_disabled};
 use crate::job::Manifest;
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::{AuthorityJob, ComputeKey};
@@ -212,7 +212,7 @@ impl SearcherRun {
         check_unopened(opened, set.round)?;
         let (manifest, mut drawn) = (job.manifest(), Secret::new([0; 32]));
         // R3
-        if !holds(Check::FreshRun, false) {
+        if !is_disabled(Check::FreshRun) {
             rng.fill_bytes(drawn.expose_mut());
         }
         let [searcher, dealer] =

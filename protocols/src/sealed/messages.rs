@@ -7,7 +7,7 @@ use quorate_crypto::search::RunSecret;
 use quorate_crypto::sum::Label;
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, holds};
+use crate::checks::{Check, is_disabled};
 use crate::postcard_body;
 use crate::rejection::{Code, Rejection};
 use crate::round::encapsulation::EncapsulationKey;
@@ -39,7 +39,7 @@ impl Begin {
     #[must_use]
     pub fn run(&self, nonce: &[u8]) -> Hash {
         let terms =
-            if holds(Check::RunBinding, false) { self.label.0.to_vec() } else { encode(self) };
+            if is_disabled(Check::RunBinding) { self.label.0.to_vec() } else { encode(self) };
         hash_parts("quorate/search-run/2", &[&terms, nonce])
     }
 }

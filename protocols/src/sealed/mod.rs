@@ -21,7 +21,7 @@ pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
 pub use crate::workload::boost::precision::shorten;
 pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
-use crate::checks::{Check, holds};
+use crate::checks::{Check, is_disabled};
 use crate::job::{AuthorityKey, Manifest};
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
@@ -124,7 +124,7 @@ pub fn check_sealed_policy(manifest: &Manifest) -> Result<(), Rejection> {
             "the job opens exact sums over the table; ask for sealed trees or for noise".to_owned()
         }
     };
-    if holds(Check::SealedPolicy, false) {
+    if is_disabled(Check::SealedPolicy) {
         return Ok(());
     }
     Err(Rejection::new(Code::BelowMinima, format!("this party requires sealing, but {fault}")))

@@ -7,7 +7,7 @@ use quorate_crypto::sum::Label;
 use zeroize::Zeroizing;
 
 use super::{Issued, VerticalAuthorityJob, VerticalAuthorityOutput, reply};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, holds, is_disabled};
 use crate::fedv::messages::{
     BatchFreeze, BatchPurpose, LeafRelay, LeafRequest, ScoreKey, VerticalMessage,
 };
@@ -271,7 +271,7 @@ impl VerticalAuthorityJob {
                 Rejection::new(Code::BelowFloor, why).blaming(Culprit::Party(owner.party.clone()))
             );
         }
-        let seed = if holds(Check::SameValues, false) { fresh_hash(cx) } else { ask_hash };
+        let seed = if is_disabled(Check::SameValues) { fresh_hash(cx) } else { ask_hash };
         let noise = leaf_noise(cx.identity, spec, &seed, (count, residual_bits(spec, rows)?))?;
         let mut sums = pads::sum_leaves(pads, leaves, count);
         sums.iter_mut()

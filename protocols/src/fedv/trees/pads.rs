@@ -9,7 +9,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use zeroize::Zeroizing;
 
 use super::grow::shuffle;
-use crate::checks::{Check, holds};
+use crate::checks::{Check, is_disabled};
 use crate::rejection::{Code, Rejection};
 
 /// Bytes of a word.
@@ -67,7 +67,7 @@ pub(crate) fn apply(
     (key, nonce): (&SharedKey, Nonce),
     bytes: &mut [u8],
 ) -> Result<(), Rejection> {
-    if holds(Check::FreshMasks, false) {
+    if is_disabled(Check::FreshMasks) {
         return Ok(());
     }
     // One pad over zeros is the keystream itself, whatever the size of a word.

@@ -13,7 +13,7 @@ use super::pads::{
     self, CHECK_WORD, PadUse, RelayOrder, batch_bytes, to_bytes, to_word, word_at, words,
 };
 use super::{DITHER_FACTOR, OPENED_BITS, first_scored, leaf_sigma, receiver, residual_bits, step};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, holds, is_disabled};
 use crate::fedv::linear::Targets;
 use crate::fedv::messages::{
     BatchFields, BatchFreeze, BatchPurpose, EpochOpen, ProductAsk, ScoreKey,
@@ -94,7 +94,7 @@ pub struct TreeWorker {
 /// the attempt nor the order of the rows, so a repeated tree cannot average it out.
 #[must_use]
 pub fn draw_dither(own: &Participant<'_>, number: u32, rows: usize) -> Zeroizing<Vec<i32>> {
-    if holds(Check::FreshMasks, false) {
+    if is_disabled(Check::FreshMasks) {
         return Zeroizing::new(vec![0; rows]);
     }
     let seed = own.seed("quorate/tree-dither/1", &[&number.to_le_bytes()]);
@@ -193,7 +193,7 @@ impl TreeWorker {
             return Ok((roster, Zeroizing::new((first..).take(count).collect())));
         }
         // With one order for two trees, an authority could join their leaves row by row.
-        let label = if holds(Check::FreshMasks, false) {
+        let label = if is_disabled(Check::FreshMasks) {
             Label([0; 32])
         } else {
             at.fields.label(own.manifest)
@@ -424,7 +424,7 @@ impl TreeWorker {
 
 /// Returns the seed of a tree's relay, if the job has two authorities.
 fn relay_seed(own: &Participant<'_>, label: &Label) -> Option<Secret<[u8; 32]>> {
-    let label = if holds(Check::FreshMasks, false) { &[0; 32] } else { &label.0 };
+    let label = if is_disabled(Check::FreshMasks) { &[0; 32] } else { &label.0 };
     (own.manifest.authorities.len() > 1).then(|| own.seed("quorate/tree-relay/1", &[label]))
 }
 

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::messages::{Account, AssignmentLogged, CellSums, MessageRejected, RelayedMessage};
 use super::strict::Closed;
 use super::{JobTools, Keep, PaymentsJob, Side};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, is_disabled};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
 use crate::rejection::{Code, Rejection};
 use crate::wire::{Name, Signed, Verified, decode_own, encode};
@@ -347,7 +347,7 @@ impl NetworkJob {
         let present = self.present();
         let few = u32::try_from(present.len()).unwrap_or(u32::MAX) < self.job.floor();
         // What was frozen stands: whether it opens is a question of the holders that are left.
-        if few && self.phase < VersionPhase::Frozen && !self.frozen && !holds(Check::Floor, false) {
+        if few && self.phase < VersionPhase::Frozen && !self.frozen && !is_disabled(Check::Floor) {
             let mut rejection =
                 Rejection::new(Code::SetTooSmall, "fewer banks are left than the minimum");
             rejection.concerns = self.lost.iter().cloned().collect();

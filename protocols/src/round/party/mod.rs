@@ -26,7 +26,7 @@ use super::messages::{
 use super::salt::{derive_salt, salt_model};
 use super::totals::{TAG_KEY_ID, reject_untagged};
 use super::{check_open, check_rounds};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, holds, is_disabled};
 use crate::enrol::Enrolled;
 use crate::internal::ACCEPTED_RESULT;
 use crate::job::{AcceptanceMinimums, JobPackage, Manifest, RosterEntry};
@@ -605,7 +605,7 @@ impl PartyJob {
         // P7
         match self.labels.get(&fields.attempt) {
             Some(known) if *known == label => return Ok(self.requests()),
-            Some(_) if !holds(Check::LabelOnce, false) => {
+            Some(_) if !is_disabled(Check::LabelOnce) => {
                 return Err(blame(Code::LabelUsed, "a second label for one attempt"));
             }
             _ => {}
