@@ -1,4 +1,5 @@
-//! What the program and the Python package share. Only Quorate's own crates may use this module; it can change in any release.
+//! What the program and the Python package share. Only Quorate's own crates may use this module; it
+//! can change in any release.
 
 pub use quorate_models::internal::LabelCheck;
 pub use quorate_models::internal::RowBlocks;

@@ -1,4 +1,5 @@
-//! What the party needs of this crate. Only Quorate's own crates may use this module; it can change in any release.
+//! What the party needs of this crate. Only Quorate's own crates may use this module; it can change
+//! in any release.
 
 pub use crate::job::draft::JobDraft;
 pub use crate::job::resolve::Services;

@@ -6,8 +6,8 @@ use std::{fs, io};
 
 use quorate_protocols::json::Hex32;
 
-/// Writes the result of a job without replacing `file`, and returns where it is: in `file` if there is no such file yet, and
-/// otherwise beside it, with the beginning of the job's id in its name.
+/// Writes the result of a job without replacing `file`, and returns where it is: in `file` if there
+/// is no such file yet, and otherwise beside it, with the beginning of the job's id in its name.
 ///
 /// # Errors
 /// When the file cannot be written.

@@ -28,14 +28,15 @@ impl Party {
     /// Opens the store, loads or makes keys, pins the services, and enrols at every authority.
     ///
     /// # Errors
-    /// [`StoreError::Locked`](crate::store::StoreError::Locked) when another process uses the store; [`PartyError::ChangedPin`],
-    /// [`PartyError::Call`], [`PartyError::Config`].
+    /// [`StoreError::Locked`](crate::store::StoreError::Locked) when another process uses the
+    /// store; [`PartyError::ChangedPin`], [`PartyError::Call`], [`PartyError::Config`].
     pub async fn connect(config: PartyConfig) -> Result<Self, PartyError> {
         Self::connect_with(config, &StoreOptions::default()).await
     }
 
-    /// As [`Party::connect`], with a key for the store's secrets and a witness. A store that is older than its
-    /// witness knows it begins new keys at all authorities, because it no longer knows what it gave away.
+    /// As [`Party::connect`], with a key for the store's secrets and a witness. A store that is
+    /// older than its witness knows it begins new keys at all authorities, because it no longer
+    /// knows what it gave away.
     ///
     /// # Errors
     /// As [`Party::connect`].

@@ -20,16 +20,16 @@
 //!
 //! Two sums over one plaintext, of different members, give the plaintext away by subtraction. So a
 //! party contributes each plaintext to one job only, unless
-//! [`PartyConfig::allow_repeated_plaintexts`] is set: the store remembers their roots for good, and vectors by their
-//! [numbers](crate::numbers), whatever their encoding. Where a
-//! job adds noise, the stored plaintext holds this party's share of it: a retry draws no other, and
-//! sums of other jobs over the same data are protected by theirs.
+//! [`PartyConfig::allow_repeated_plaintexts`] is set: the store remembers their roots for good, and
+//! vectors by their [numbers](crate::numbers), whatever their encoding. Where a job adds noise, the
+//! stored plaintext holds this party's share of it: a retry draws no other, and sums of other jobs
+//! over the same data are protected by theirs.
 //!
-//! In a threshold job the store also holds this party's share of the key, from the making of the key
-//! to the end of the job.
+//! In a threshold job the store also holds this party's share of the key, from the making of the
+//! key to the end of the job.
 //!
-//! A party keeps account of the privacy budget of its data in its store, whatever the jobs say about
-//! theirs: see [`PartyConfig::max_epsilon`].
+//! A party keeps account of the privacy budget of its data in its store, whatever the jobs say
+//! about theirs: see [`PartyConfig::max_epsilon`].
 
 mod authorities;
 mod bound;
@@ -108,15 +108,17 @@ use run::JobRun;
 use state::{Compiled, PartyCore, off_thread};
 
 impl Party {
-    /// Says whether the owner agrees that others may learn this party's own figures, down to single rows: as one of two parties
-    /// behind exact counts, as the only new party, or as the only one whose table has changed. Without agreement, which is the
-    /// default, this party takes no part in such sums.
+    /// Says whether the owner agrees that others may learn this party's own figures, down to single
+    /// rows: as one of two parties behind exact counts, as the only new party, or as the only one
+    /// whose table has changed. Without agreement, which is the default, this party takes no part
+    /// in such sums.
     pub fn set_seen_alone(&self, agreed: bool) {
         self.inner.seen_alone.store(agreed, Ordering::Relaxed);
     }
 
-    /// Tells every authority the owner's decision about sums without this party. Those who have both results could subtract
-    /// them and learn the figures that this party gave earlier. Without agreement such sums are not opened.
+    /// Tells every authority the owner's decision about sums without this party. Those who have
+    /// both results could subtract them and learn the figures that this party gave earlier. Without
+    /// agreement such sums are not opened.
     ///
     /// # Errors
     /// [`PartyError::Call`].
@@ -125,9 +127,11 @@ impl Party {
         self.inner.send_consent(agreed).await
     }
 
-    /// Sets whether this party leaves a job with [`Code::LogUnseen`] if a quorum of the parties does not cosign the services' logs.
+    /// Sets whether this party leaves a job with [`Code::LogUnseen`] if a quorum of the parties
+    /// does not cosign the services' logs.
     ///
-    /// By default the party only warns about a missing proof. It always leaves with [`Code::LogForked`] if a log contradicts itself.
+    /// By default the party only warns about a missing proof. It always leaves with
+    /// [`Code::LogForked`] if a log contradicts itself.
     pub fn require_cosigned(&self, is_required: bool) {
         self.inner.cosigner.is_required.store(is_required, Ordering::Relaxed);
     }
@@ -181,7 +185,8 @@ impl Party {
         Ok(from_json(&answer).map_err(|e| CallError::bad_answer(peer, &e))?)
     }
 
-    /// Asks every service something that it tells parties alone: one that has removed this party refuses.
+    /// Asks every service something that it tells parties alone: one that has removed this party
+    /// refuses.
     ///
     /// # Errors
     /// [`PartyError::Call`].
@@ -204,7 +209,8 @@ impl Party {
         JobRun::load_or_join(&self.inner, job.into()).await.map(drop)
     }
 
-    /// Asks to take part in a job before this party's data are read, so that nobody sees how long that takes.
+    /// Asks to take part in a job before this party's data are read, so that nobody sees how long
+    /// that takes.
     ///
     /// # Errors
     /// As [`Party::join`].
@@ -219,7 +225,8 @@ impl Party {
     /// Takes part in a job until it ends, joining it first where that is still to do.
     ///
     /// Dropped or killed at any point, a later call goes on where this one stopped. One call per
-    /// job at a time: a second one fails with [`StoreError::Conflict`](crate::store::StoreError::Conflict).
+    /// job at a time: a second one fails with
+    /// [`StoreError::Conflict`](crate::store::StoreError::Conflict).
     ///
     /// # Errors
     /// [`PartyError`]; a rejection that names the aggregator means that its own signature stands
@@ -246,7 +253,8 @@ impl Party {
         })
     }
 
-    /// Cosigns the services' logs while `run` takes part in a job, and leaves the job if it fails for good.
+    /// Cosigns the services' logs while `run` takes part in a job, and leaves the job if it fails
+    /// for good.
     fn take_part<'a, T: Send + 'a>(
         &'a self,
         job: Hash,
@@ -269,8 +277,9 @@ impl Party {
     /// returns all sums.
     ///
     /// # Errors
-    /// As [`Party::run`], [`PartyError::Repeated`] among them; [`PartyError::Ended`] when the job fails or is cancelled. A vector equal
-    /// to one of an earlier round is refused with [`Code::LabelReuse`].
+    /// As [`Party::run`], [`PartyError::Repeated`] among them; [`PartyError::Ended`] when the job
+    /// fails or is cancelled. A vector equal to one of an earlier round is refused with
+    /// [`Code::LabelReuse`].
     pub async fn sum(
         &self,
         job: Hash,
@@ -294,14 +303,16 @@ impl Party {
         })
     }
 
-    /// Takes part in a vertical job with the columns of `table`, which must hold the job's identifiers
-    /// and this party's block, and at the label holder the target.
+    /// Takes part in a vertical job with the columns of `table`, which must hold the job's
+    /// identifiers and this party's block, and at the label holder the target.
     ///
-    /// Dropped or killed at any point, a later call with the same table goes on where this one stopped.
+    /// Dropped or killed at any point, a later call with the same table goes on where this one
+    /// stopped.
     ///
     /// # Security
-    /// With label noise, the label holder must get `table` from [`Party::bring`] or [`DataSource::read`]. In a table that
-    /// was read without the job, one label can change how other cells are read, and the noise does not cover that.
+    /// With label noise, the label holder must get `table` from [`Party::bring`] or
+    /// [`DataSource::read`]. In a table that was read without the job, one label can change how
+    /// other cells are read, and the noise does not cover that.
     ///
     /// # Errors
     /// As [`Party::run`]; [`PartyError::Training`] when the table does not fit the job.
@@ -317,14 +328,15 @@ impl Party {
         self.take_part(job, vertical::run(&self.inner, job, table))
     }
 
-    /// Takes part in a payments job: a bank answers until the job ends; the network trains, scores and
-    /// ends it.
+    /// Takes part in a payments job: a bank answers until the job ends; the network trains, scores
+    /// and ends it.
     ///
-    /// Dropped or killed at any point, a later call with the same data goes on where this one stopped.
+    /// Dropped or killed at any point, a later call with the same data goes on where this one
+    /// stopped.
     ///
     /// # Errors
-    /// As [`Party::run`]; [`PartyError::Config`] when `part` is not this party's in the job, or payments
-    /// do not fit it; [`PartyError::Refused`] when the model version failed.
+    /// As [`Party::run`]; [`PartyError::Config`] when `part` is not this party's in the job, or
+    /// payments do not fit it; [`PartyError::Refused`] when the model version failed.
     pub async fn run_payments(
         &self,
         job: Hash,
@@ -337,14 +349,14 @@ impl Party {
         self.take_part(job, payments::run(&self.inner, job, part))
     }
 
-    /// Tells the other parties of a job that this one takes no part: a signed code, and nothing of its
-    /// data. The party may join again once the reason is gone.
+    /// Tells the other parties of a job that this one takes no part: a signed code, and nothing of
+    /// its data. The party may join again once the reason is gone.
     ///
     /// [`Party::run`] and the calls like it say so by themselves when they fail for good.
     ///
     /// # Errors
-    /// [`PartyError::Call`]; [`PartyError::Config`] when the job uses an authority that this party is
-    /// not enrolled at.
+    /// [`PartyError::Call`]; [`PartyError::Config`] when the job uses an authority that this party
+    /// is not enrolled at.
     pub async fn leave(&self, job: Hash, code: Code) -> Result<(), PartyError> {
         self.inner.leave(&job.into(), code).await
     }

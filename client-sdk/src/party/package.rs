@@ -13,7 +13,8 @@ use crate::api::Hex32;
 use crate::backoff::Backoff;
 use crate::transport::{Ask, CallError};
 
-/// Fetches the package of a job to join, waiting until every authority approved. A new job must not name people or accounts.
+/// Fetches the package of a job to join, waiting until every authority approved. A new job must not
+/// name people or accounts.
 pub(super) async fn fetch_package(
     inner: &PartyCore,
     job: &Hex32,
@@ -65,7 +66,8 @@ pub(super) async fn check_package(
     if manifest.hash() != Hash::from(*job) {
         return refuse("the manifest belongs to another job");
     }
-    // A party that joined a job before the aggregator replaced its key must still learn how the job ended.
+    // A party that joined a job before the aggregator replaced its key must still learn how the job
+    // ended.
     let is_in = inner.store.has_machine(&job.to_string()).await?;
     if manifest.tenant != inner.tenant || (manifest.aggregator != inner.aggregator && !is_in) {
         return refuse("the manifest names another tenant or aggregator than this party's");

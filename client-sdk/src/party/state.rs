@@ -40,8 +40,8 @@ pub const DEFAULT_DATA_SET: &str = "default";
 /// Clocks further apart than this are reported.
 const MAX_SKEW_MS: u64 = 30_000;
 
-/// A future that is compiled in this crate. An `async fn` is compiled again in each crate that awaits it, so the public
-/// functions await private ones that return this type.
+/// A future that is compiled in this crate. An `async fn` is compiled again in each crate that
+/// awaits it, so the public functions await private ones that return this type.
 pub(super) type Compiled<'a, T> = BoxFuture<'a, Result<T, PartyError>>;
 
 /// A connected party; clones share it.
@@ -80,7 +80,8 @@ pub(super) struct PartyCore {
     pub(super) tag_keys: TagKeys,
     pub(super) cosigner: PartyCosigner,
     pub(super) running: RunningJobs,
-    /// The job whose package was fetched last, and that package. Joining reads it three times, and it never changes.
+    /// The job whose package was fetched last, and that package. Joining reads it three times, and
+    /// it never changes.
     pub(super) last_package: tokio::sync::Mutex<Option<(Hex32, Bytes)>>,
 }
 
@@ -96,7 +97,8 @@ pub(super) struct Settled {
 pub(super) struct PartyCosigner {
     /// Whether the party leaves a job whose logs a quorum does not cosign.
     pub(super) is_required: AtomicBool,
-    /// Held during an exchange, so that two jobs cannot cosign different successors of one checkpoint.
+    /// Held during an exchange, so that two jobs cannot cosign different successors of one
+    /// checkpoint.
     pub(super) turn: tokio::sync::Mutex<()>,
 }
 
@@ -123,8 +125,9 @@ impl PartyCore {
     }
 
     /// # Security
-    /// An aggregator can falsely report an old version. The hash of a ciphertext then helps only all authorities together, and
-    /// with the aggregator they can read everything anyway. [`PartyCore::check_downgrade`] protects the versions of tables.
+    /// An aggregator can falsely report an old version. The hash of a ciphertext then helps only
+    /// all authorities together, and with the aggregator they can read everything anyway.
+    /// [`PartyCore::check_downgrade`] protects the versions of tables.
     pub(super) fn accept(&self, accepts: AcceptedSubmissions) {
         let extends = accepts.takes_extensions();
         if self.extends.swap(extends, Ordering::Relaxed) && !extends {
@@ -135,7 +138,8 @@ impl PartyCore {
         }
     }
 
-    /// Refuses a new job whose exact counts would show this party's own to the only other one, unless the owner agreed.
+    /// Refuses a new job whose exact counts would show this party's own to the only other one,
+    /// unless the owner agreed.
     pub(super) fn check_seen_alone(&self, manifest: &Manifest) -> Result<(), PartyError> {
         if manifest.shows_lone_party() && !self.is_seen_alone() {
             return Err(PartyError::SeenAlone { title: manifest.title.clone() });
@@ -165,7 +169,8 @@ impl PartyCore {
         self.apply(about, host, step.with_rows(rows)).await
     }
 
-    /// Applies a step of `job` in `round`. If the machine rejected the event, logs and returns the rejection.
+    /// Applies a step of `job` in `round`. If the machine rejected the event, logs and returns the
+    /// rejection.
     pub(super) async fn apply<R: Role>(
         &self,
         (job, round): (&str, Option<u32>),

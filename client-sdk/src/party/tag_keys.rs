@@ -9,7 +9,8 @@ use quorate_crypto::tag::TagKey;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 
-/// A party's keys for tags. They live in memory, because the authorities give the same shares again.
+/// A party's keys for tags. They live in memory, because the authorities give the same shares
+/// again.
 #[derive(Default)]
 pub(super) struct TagKeys {
     pub(super) is_required: AtomicBool,

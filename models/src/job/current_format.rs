@@ -13,8 +13,8 @@ use crate::legacy::validation::seed_validation_by_values;
 const MULTIPLIER_MARGIN: f64 = 1.0 + 1e-9;
 
 impl Job {
-    /// Rewrites the job so that it has the same meaning without `format = 2`. Its kind of trees must
-    /// be chosen.
+    /// Rewrites the job so that it has the same meaning without `format = 2`. Its kind of trees
+    /// must be chosen.
     pub(super) fn apply_current_format(&mut self) -> Result<(), Rejection> {
         let holds_out = self.general.held_out.is_some();
         match &mut self.workload {

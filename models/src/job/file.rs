@@ -31,8 +31,8 @@ use crate::legacy::request::{resolve_client_keys, take_spec, to_request};
 
 /// A job as its author writes it, in TOML or JSON: a [`JobSpec`] and newer keys.
 ///
-/// Programs can write out all fields of a [`JobSpec`], so that it gains no more. Keys of job files that are added from now on
-/// belong here.
+/// Programs can write out all fields of a [`JobSpec`], so that it gains no more. Keys of job files
+/// that are added from now on belong here.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobFile {
     /// The keys that were added since.
@@ -45,47 +45,55 @@ pub struct JobFile {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 #[non_exhaustive]
 pub struct NewerKeys {
-    /// Version of the defaults. With 2, `[boost]` trains sealed trees if it can, and the keys that it leaves out take the
-    /// [defaults of flags and Python](training.md#settings). Also, `privacy.epsilon` is this job's own, a row's values alone decide whether it is a validation
+    /// Version of the defaults. With 2, `[boost]` trains sealed trees if it can, and the keys that
+    /// it leaves out take the [defaults of flags and Python](training.md#settings). Also,
+    /// `privacy.epsilon` is this job's own, a row's values alone decide whether it is a validation
     /// row, and `[audit]` reveals no figures of a single party. Default: 1. Limits: 1 or 2.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub format: Option<u32>,
-    /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that cannot be sealed is rejected.
-    /// Default: true with `format = 2` if the job can be sealed and `[boost]` has no `edition`, otherwise false. Limits: true
-    /// requires `[boost]` with best splits, the scheme `pad`, 64 bits, no `[privacy]`, and at least two authorities.
+    /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that
+    /// cannot be sealed is rejected. Default: true with `format = 2` if the job can be sealed and
+    /// `[boost]` has no `edition`, otherwise false. Limits: true requires `[boost]` with best
+    /// splits, the scheme `pad`, 64 bits, no `[privacy]`, and at least two authorities.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sealed: Option<bool>,
-    /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can also set it in the schema.
-    /// Default: chosen by name, otherwise the last class. Limits: one of two classes.
+    /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can
+    /// also set it in the schema. Default: chosen by name, otherwise the last class. Limits: one of
+    /// two classes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub positive: Option<String>,
-    /// Whether the parties match the arrays and columns of their vectors by name. Python parties then sort them by name. Without
-    /// noise, different names or shapes are an error, and a party that submits a file counts as one flat array. Parties and
-    /// services from before this key reject such a job. Default: false in a job file, true in the Python classes. Limits: only with
-    /// `[sum]` and `[average]`.
+    /// Whether the parties match the arrays and columns of their vectors by name. Python parties
+    /// then sort them by name. Without noise, different names or shapes are an error, and a party
+    /// that submits a file counts as one flat array. Parties and services from before this key
+    /// reject such a job. Default: false in a job file, true in the Python classes. Limits: only
+    /// with `[sum]` and `[average]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub match_names: Option<bool>,
-    /// Whether each party must prove that its vector is within the job's bound, such as `robust.clip`. A party that sends more
-    /// than twice the bound is excluded and named. Parties and services from before this key reject such a job. Default:
-    /// true with the scheme `pad` and `robust` without groups, otherwise false; always false in the HTTP API. Limits: only with
-    /// the scheme `pad`, and with `robust`, Gaussian noise for the unit `party`, `[stats]`, or exact counts.
+    /// Whether each party must prove that its vector is within the job's bound, such as
+    /// `robust.clip`. A party that sends more than twice the bound is excluded and named. Parties
+    /// and services from before this key reject such a job. Default: true with the scheme `pad` and
+    /// `robust` without groups, otherwise false; always false in the HTTP API. Limits: only with
+    /// the scheme `pad`, and with `robust`, Gaussian noise for the unit `party`, `[stats]`, or
+    /// exact counts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub prove_bound: Option<bool>,
     /// Public `mean` and `deviation` of each numeric column, in the column's unit, such as
-    /// `{ age = { mean = 40, deviation = 12 } }`. Dates count as days since 1970-01-01. The training then has no round for means
-    /// and variances, in which one party could ruin the model. `quorate schema scaling` prints the values for a table. Parties and
-    /// services from before this key reject such a job. Limits: only with `robust` without groups; all numeric columns and no
-    /// others; `mean` within the column's range; `deviation` from 2^-24 to 2^24 times half the width of that range.
+    /// `{ age = { mean = 40, deviation = 12 } }`. Dates count as days since 1970-01-01. The
+    /// training then has no round for means and variances, in which one party could ruin the model.
+    /// `quorate schema scaling` prints the values for a table. Parties and services from before
+    /// this key reject such a job. Limits: only with `robust` without groups; all numeric columns
+    /// and no others; `mean` within the column's range; `deviation` from 2^-24 to 2^24 times half
+    /// the width of that range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scaling: Option<BTreeMap<String, ColumnScaling>>,
-    /// Numeric columns with which the score of boosted trees must not fall (1) or rise (-1), such as `{ amount = 1, age = -1 }`.
-    /// Parties and services from before this key reject such a job. Limits: only with `[boost]` or `[tune.boost]`, and two classes
-    /// or a numeric target.
+    /// Numeric columns with which the score of boosted trees must not fall (1) or rise (-1), such
+    /// as `{ amount = 1, age = -1 }`. Parties and services from before this key reject such a job.
+    /// Limits: only with `[boost]` or `[tune.boost]`, and two classes or a numeric target.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub monotone: Option<BTreeMap<String, i8>>,
-    /// Column of dates, timestamps or rising numbers. Each party validates on its newest rows instead of random ones. The column
-    /// need not be in the schema. Parties and services from before this key reject such a job. Limits: only with `[boost]` or
-    /// `[tune.boost]`.
+    /// Column of dates, timestamps or rising numbers. Each party validates on its newest rows
+    /// instead of random ones. The column need not be in the schema. Parties and services from
+    /// before this key reject such a job. Limits: only with `[boost]` or `[tune.boost]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validation_date: Option<String>,
     /// The workload, if [`JobSpec`] has no field for its table.
@@ -196,9 +204,11 @@ impl JobFile {
         JobDraft::read(text).map(Self::from)
     }
 
-    /// Returns the `edition` that a client requests for boosted trees under this `scheme`, or `None` to leave the key out.
+    /// Returns the `edition` that a client requests for boosted trees under this `scheme`, or
+    /// `None` to leave the key out.
     ///
-    /// Only the default scheme gets staggered trees, because other schemes limit the length of a round more tightly.
+    /// Only the default scheme gets staggered trees, because other schemes limit the length of a
+    /// round more tightly.
     #[must_use]
     pub fn choose_edition(scheme: Option<&str>, boost: &BoostSpec) -> Option<u8> {
         defaults::edition(scheme.unwrap_or(&defaults::scheme()), boost)
@@ -216,10 +226,12 @@ impl JobFile {
         Ok(toml::to_string(self)?.lines().map(rename).collect())
     }
 
-    /// Returns the job without newer keys, which take effect. It assumes that the services can seal trees.
+    /// Returns the job without newer keys, which take effect. It assumes that the services can seal
+    /// trees.
     ///
     /// # Errors
-    /// As [`JobFile::settle_positive`], and if the job demands sealed trees that its settings do not allow.
+    /// As [`JobFile::settle_positive`], and if the job demands sealed trees that its settings do
+    /// not allow.
     pub fn into_spec(self) -> Result<JobSpec, Rejection> {
         // A program may add the workload later, or pass on one of a later version.
         let NewerKeys { format, prove_bound, .. } = self.newer;
@@ -238,7 +250,8 @@ impl JobFile {
     /// As [`JobSpec::into_manifest`].
     ///
     /// # Errors
-    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) with the setting that is wrong.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) with the setting that is
+    /// wrong.
     pub fn into_manifest(
         self,
         tenant: Name,
@@ -255,7 +268,8 @@ impl JobFile {
     /// those of a finished model, which keep their order.
     ///
     /// # Errors
-    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) when `positive` names none of two classes.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) when `positive` names none
+    /// of two classes.
     pub fn settle_positive(&mut self) -> Result<Option<PositiveClass>, Rejection> {
         let mut draft = JobDraft::from(self.clone());
         let positive = draft.settle_positive();
@@ -327,7 +341,8 @@ impl JobSpec {
     /// The manifest of a new job of these authorities, in any order; `salt` is fresh randomness.
     ///
     /// # Errors
-    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) with the setting that is wrong.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) with the setting that is
+    /// wrong.
     pub fn into_manifest(
         self,
         tenant: Name,
@@ -342,7 +357,8 @@ impl JobSpec {
     /// find out.
     ///
     /// # Errors
-    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest). [`JobSpec::into_manifest`] reports all other faults.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest). [`JobSpec::into_manifest`]
+    /// reports all other faults.
     pub fn check_values(&self) -> Result<(), Rejection> {
         JobDraft::from(self.clone()).into_job().map_or(Ok(()), |job| job.check_values())
     }
@@ -363,8 +379,8 @@ impl JobSpec {
     /// the job's bound.
     ///
     /// # Errors
-    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) if the scheme is not `pad`. [`JobSpec::into_manifest`] checks the other
-    /// requirements.
+    /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) if the scheme is not `pad`.
+    /// [`JobSpec::into_manifest`] checks the other requirements.
     pub fn with_proved_bound(self) -> Result<Self, Rejection> {
         let (scheme, _) = split_scheme(self.scheme);
         check_scheme_proves(&scheme)?;

@@ -2,7 +2,8 @@
 
 /// The old and the standard name of each renamed job key.
 ///
-/// Job files and requests can use either name. Serialized jobs use the old names, so that released versions can read them.
+/// Job files and requests can use either name. Serialized jobs use the old names, so that released
+/// versions can read them.
 pub const RENAMED_KEYS: &[(&str, &str)] = &[
     ("collect_seconds", "round_timeout_seconds"),
     ("grace_seconds", "straggler_grace_seconds"),

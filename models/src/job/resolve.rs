@@ -21,8 +21,8 @@ impl JobDraft {
     /// Chooses the defaults that depend on other keys or on the `services`, and applies every key.
     ///
     /// # Errors
-    /// If `format` is unknown, or keys contradict each other or the services. [`Job::into_manifest`]
-    /// checks the limits of each value.
+    /// If `format` is unknown, or keys contradict each other or the services.
+    /// [`Job::into_manifest`] checks the limits of each value.
     pub fn resolve(mut self, services: Services) -> Result<Job, Rejection> {
         if let Some(format) = self.format.filter(|format| !(1..=CURRENT_FORMAT).contains(format)) {
             return Err(reject(format!(
@@ -57,8 +57,8 @@ impl JobDraft {
         Ok(job)
     }
 
-    /// Moves `monotone` and `validation_date` into the schema. With `format = 2`, settings that need
-    /// validation rows get some.
+    /// Moves `monotone` and `validation_date` into the schema. With `format = 2`, settings that
+    /// need validation rows get some.
     fn assign_roles(&mut self) -> Result<(), Rejection> {
         let mut roles = Vec::new();
         for (name, direction) in self.monotone.take().unwrap_or_default() {

@@ -65,7 +65,8 @@ mod tests {
         create(&format!("{ROBUST}\nscaling = {{ {columns} }}"))
     }
 
-    /// Trains with three equal tables, whose ages have the moments in [`AGE`]. A liar adds `lie` to any sum of numbers.
+    /// Trains with three equal tables, whose ages have the moments in [`AGE`]. A liar adds `lie` to
+    /// any sum of numbers.
     fn train(job: &Manifest, lie: i64) -> ModelState {
         let data =
             Dataset { rows: 2, numeric: vec![-0.5, 0.5], levels: vec![0, 1], labels: vec![0, 1] };

@@ -14,35 +14,39 @@ use crate::legacy::carried::pack_workload;
 
 /// A job as its author writes it, in TOML or JSON. It has exactly one workload table.
 ///
-/// The fields keep their released names, which are also the keys in serialized JSON. A job file can use the standard
-/// names in [`RENAMED_KEYS`](super::RENAMED_KEYS) instead.
+/// The fields keep their released names, which are also the keys in serialized JSON. A job file can
+/// use the standard names in [`RENAMED_KEYS`](super::RENAMED_KEYS) instead.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JobSpec {
     /// Title that people see. Limits: at most 200 bytes, no control characters.
     pub title: String,
-    /// Encryption scheme. Default: `"pad"`. Limits: `"pad"`, `"rlwe"`, `"secagg-plus"`, `"ddh-mcfe"`, `"elgamal"` or
-    /// `"paillier"`.
+    /// Encryption scheme. Default: `"pad"`. Limits: `"pad"`, `"rlwe"`, `"secagg-plus"`,
+    /// `"ddh-mcfe"`, `"elgamal"` or `"paillier"`.
     #[serde(default = "defaults::scheme")]
     pub scheme: String,
-    /// Cipher that generates the pads. Default: `"aes-256-ctr"`. Limits: `"aes-256-ctr"` or `"chacha20"`.
+    /// Cipher that generates the pads. Default: `"aes-256-ctr"`. Limits: `"aes-256-ctr"` or
+    /// `"chacha20"`.
     #[serde(default = "defaults::suite")]
     pub suite: String,
-    /// Size of a word of the sum, in bits. The job is rejected if a sum could overflow. Default: `64`. Limits: 32 or
-    /// 64.
+    /// Size of a word of the sum, in bits. The job is rejected if a sum could overflow. Default:
+    /// `64`. Limits: 32 or 64.
     #[serde(default = "defaults::ring")]
     pub ring: u32,
-    /// Number of fractional bits in the fixed-point encoding of real numbers. Default: `24`. Limits: 0 to 40.
+    /// Number of fractional bits in the fixed-point encoding of real numbers. Default: `24`.
+    /// Limits: 0 to 40.
     #[serde(default = "defaults::frac_bits")]
     pub frac_bits: u8,
-    /// Maximum absolute value of a real number. Larger numbers are clipped, but in an exact `[average]` they void the
-    /// sum. Default: `64.0`. Limits: above 0; `clip` x 2^`frac_bits` from 1 to below 2^62.
+    /// Maximum absolute value of a real number. Larger numbers are clipped, but in an exact
+    /// `[average]` they void the sum. Default: `64.0`. Limits: above 0; `clip` x 2^`frac_bits` from
+    /// 1 to below 2^62.
     #[serde(default = "defaults::clip")]
     pub clip: f64,
     /// Maximum number of parties in a round. Limits: at most 1,024.
     pub max_parties: u32,
-    /// Number of parties that must submit in a round. Default: all parties in `[average]`, `[boost]`, `[tune]` and with
-    /// `robust.groups`, otherwise required. Limits: at most `max_parties`.
+    /// Number of parties that must submit in a round. Default: all parties in `[average]`,
+    /// `[boost]`, `[tune]` and with `robust.groups`, otherwise required. Limits: at most
+    /// `max_parties`.
     #[serde(default)]
     pub quorum: u32,
     /// Minimum number of honest parties in every decrypted sum. Default: `2`. Limits: at least 2.
@@ -51,38 +55,41 @@ pub struct JobSpec {
     /// Number of parties that may collude (c). Default: `0`.
     #[serde(default)]
     pub colluders: u32,
-    /// Time that parties have to compute and submit in a round, in seconds. Default: `600.0`. Limits: above 0, at most
-    /// 30 days.
+    /// Time that parties have to compute and submit in a round, in seconds. Default: `600.0`.
+    /// Limits: above 0, at most 30 days.
     #[serde(default = "defaults::collect_seconds")]
     pub collect_seconds: f64,
-    /// Time to wait for more parties after the minimum number of contributors has submitted, in seconds. Default:
-    /// `5.0`. Limits: at most 30 days.
+    /// Time to wait for more parties after the minimum number of contributors has submitted, in
+    /// seconds. Default: `5.0`. Limits: at most 30 days.
     #[serde(default = "defaults::grace_seconds")]
     pub grace_seconds: f64,
-    /// Time after a round's deadline during which the authorities still approve its decryption, in seconds. Default:
-    /// `600.0`. Limits: above 0, at most 30 days.
+    /// Time after a round's deadline during which the authorities still approve its decryption, in
+    /// seconds. Default: `600.0`. Limits: above 0, at most 30 days.
     #[serde(default = "defaults::key_seconds")]
     pub key_seconds: f64,
-    /// Number of attempts at a round before the job fails. The job also waits this many times `round_timeout_seconds`
-    /// for enough parties. Default: `8`. Limits: 1 to 65,535.
+    /// Number of attempts at a round before the job fails. The job also waits this many times
+    /// `round_timeout_seconds` for enough parties. Default: `8`. Limits: 1 to 65,535.
     #[serde(default = "defaults::max_attempts")]
     pub max_attempts: u16,
-    /// Fraction of its rows that every party excludes from training to measure the model's quality. It is rounded to
-    /// thousandths. Limits: 0.01 to 0.5; only with `[boost]`, or `[train]` without `steps`; not with `[privacy]`.
+    /// Fraction of its rows that every party excludes from training to measure the model's quality.
+    /// It is rounded to thousandths. Limits: 0.01 to 0.5; only with `[boost]`, or `[train]` without
+    /// `steps`; not with `[privacy]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_out: Option<f64>,
-    /// Trains a model that treats groups of people alike, for example `{ column = "sex", by = "weights" }`. Limits:
-    /// only with `[train]`; not with `validation_fraction`.
+    /// Trains a model that treats groups of people alike, for example
+    /// `{ column = "sex", by = "weights" }`. Limits: only with `[train]`; not with
+    /// `validation_fraction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fair: Option<Fairness>,
-    /// Limits the influence of parties that lie, for example `{ groups = 5 }`. Limits: only with `[train]`; not with
-    /// `steps`, `validation_fraction` or `fair`.
+    /// Limits the influence of parties that lie, for example `{ groups = 5 }`. Limits: only with
+    /// `[train]`; not with `steps`, `validation_fraction` or `fair`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub robust: Option<Robust>,
     /// Differential privacy. Without this table, the sums are exact.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub privacy: Option<PrivacyTable>,
-    /// Key holders of a threshold scheme. Limits: only with the schemes `"elgamal"` and `"paillier"`.
+    /// Key holders of a threshold scheme. Limits: only with the schemes `"elgamal"` and
+    /// `"paillier"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threshold: Option<ThresholdTable>,
     /// Sums of integer vectors.
@@ -121,8 +128,9 @@ pub struct JobSpec {
     /// Whether models give away who was in their training.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audit: Option<AuditSpec>,
-    /// A workload in packed form, instead of a workload table. `quorate job create --from MODEL.json` writes it to
-    /// continue a training, and `--audit` writes it to audit a model. Limits: at most 4 MiB.
+    /// A workload in packed form, instead of a workload table.
+    /// `quorate job create --from MODEL.json` writes it to continue a training, and `--audit`
+    /// writes it to audit a model. Limits: at most 4 MiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }

@@ -29,7 +29,8 @@ pub(crate) fn read_role(
     if *role != ColumnRole::ValidationDate {
         return read_numbers();
     }
-    // Many tables count seconds or steps from their first row, and numbers such as 20260601 are in order too.
+    // Many tables count seconds or steps from their first row, and numbers such as 20260601 are in
+    // order too.
     let numbers = read_numbers().unwrap_or_default();
     if 2 * numbers.iter().filter(|number| !number.is_nan()).count() > rows.len() {
         return Ok(numbers);

@@ -16,7 +16,8 @@ use super::{Cell, FileFault, ReadOptions, Table, file_name, text};
 use super::{arrow_files, batches};
 use crate::learn::LearnError;
 
-/// Returns the kind of each part. Texts and files with types do not mix, and a workbook has no parts.
+/// Returns the kind of each part. Texts and files with types do not mix, and a workbook has no
+/// parts.
 fn find_kinds(parts: &[TablePart<'_>], options: &ReadOptions) -> Result<Vec<FileKind>, FileFault> {
     let kind =
         |part: &TablePart<'_>| part.source.kind(options).map_err(|own| own.in_part(&part.label));
@@ -35,11 +36,12 @@ fn find_kinds(parts: &[TablePart<'_>], options: &ReadOptions) -> Result<Vec<File
 }
 
 impl Table {
-    /// Reads CSV, a workbook, Parquet or Feather, told apart by their content, or a folder of parts; `-` is standard input.
+    /// Reads CSV, a workbook, Parquet or Feather, told apart by their content, or a folder of
+    /// parts; `-` is standard input.
     ///
     /// # Errors
-    /// [`LearnError::Io`], or [`LearnError::Data`] that names the file, the line, what is wrong there and
-    /// what to do.
+    /// [`LearnError::Io`], or [`LearnError::Data`] that names the file, the line, what is wrong
+    /// there and what to do.
     pub fn read(path: &Path) -> Result<Self, LearnError> {
         Self::read_with(path, &ReadOptions::default())
     }
@@ -58,8 +60,9 @@ impl Table {
         read.map_err(|fault| fault.within(&name))
     }
 
-    /// Reads the values that the cells of a workbook store, as pandas does: a cell that shows `5 %` is 0.05. Durations
-    /// are texts, because they store no unit. Returns `None` if the file is not a workbook.
+    /// Reads the values that the cells of a workbook store, as pandas does: a cell that shows `5 %`
+    /// is 0.05. Durations are texts, because they store no unit. Returns `None` if the file is not
+    /// a workbook.
     ///
     /// # Errors
     /// As [`Table::read`].
@@ -71,7 +74,8 @@ impl Table {
         Self::read_with(path, &ReadOptions { is_stored: true, ..options.clone() }).map(Some)
     }
 
-    /// The columns of a file without its rows. Of a text no more is read than it takes to find them.
+    /// The columns of a file without its rows. Of a text no more is read than it takes to find
+    /// them.
     ///
     /// # Errors
     /// As [`Table::read`], but for what is wrong with rows.
@@ -118,7 +122,8 @@ impl Table {
     /// A table that a program has in memory: `row` gives the cells of each row, from 0.
     ///
     /// # Errors
-    /// [`LearnError::Data`] when there is no row, a name occurs twice, or a row has too few or too many cells.
+    /// [`LearnError::Data`] when there is no row, a name occurs twice, or a row has too few or too
+    /// many cells.
     pub fn of_rows<'a>(
         header: Vec<String>,
         rows: usize,

@@ -16,8 +16,8 @@ struct FirstEditionFields<S> {
     depth: u32,
     splits: Splits,
     bins: u32,
-    /// Whether there is a sketch; in later editions 2 more. Sealed trees have 4 more, so that an earlier version
-    /// cannot read their jobs, and never releases the pads of their histograms.
+    /// Whether there is a sketch; in later editions 2 more. Sealed trees have 4 more, so that an
+    /// earlier version cannot read their jobs, and never releases the pads of their histograms.
     sketch: u8,
     learning_rate: f64,
     l2: f64,
@@ -40,7 +40,8 @@ struct Later {
     pair_bits: u8,
 }
 
-/// For people all fields by name; in manifests those of its edition, so that released jobs keep their bytes.
+/// For people all fields by name; in manifests those of its edition, so that released jobs keep
+/// their bytes.
 impl Serialize for BoostSpec {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

@@ -11,7 +11,8 @@ use crate::payload::SLOPE_BITS;
 
 /// Bits of the largest sum. The rule allows one more, which covers the noise in the number of rows.
 const SUM_BITS: u32 = 30;
-/// Rows of all parties up to which the unit is the same, so that it tells the authorities nothing about small tables.
+/// Rows of all parties up to which the unit is the same, so that it tells the authorities nothing
+/// about small tables.
 const USUAL_ROWS: u64 = 3 << 20;
 
 /// Returns a sum without its lowest `bits`, rounded to the nearest.
@@ -21,7 +22,8 @@ pub const fn shorten(sum: i64, bits: u32) -> i64 {
 }
 
 impl BoostSpec {
-    /// Returns the number of low bits that parties must drop from their sums if they have so many rows together.
+    /// Returns the number of low bits that parties must drop from their sums if they have so many
+    /// rows together.
     fn count_excess_bits(&self, rows: u64) -> u8 {
         #[expect(
             clippy::cast_possible_truncation,
@@ -61,8 +63,8 @@ impl BoostSpec {
     /// Returns a party's word for its change of the validation loss.
     ///
     /// # Security
-    /// This word always has the finest unit, so that the authorities size its noise by the manifest alone. Only the sign of the
-    /// total matters, so a very large table caps its word.
+    /// This word always has the finest unit, so that the authorities size its noise by the manifest
+    /// alone. Only the sign of the total matters, so a very large table caps its word.
     #[doc(hidden)]
     #[must_use]
     pub fn shorten_loss(&self, change: i64) -> i64 {
@@ -74,7 +76,8 @@ impl BoostSpec {
 }
 
 impl Boost {
-    /// Returns the number of low bits that parties drop from the sums of the next round of sealed trees.
+    /// Returns the number of low bits that parties drop from the sums of the next round of sealed
+    /// trees.
     #[doc(hidden)]
     #[must_use]
     pub fn count_dropped_bits(&self, spec: &BoostSpec) -> u8 {

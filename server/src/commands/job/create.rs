@@ -54,30 +54,32 @@ pub(super) struct CreateArgs {
     train: Option<PathBuf>,
     /// Model to continue training from, such as last month's.
     ///
-    /// The job keeps the model's means, ranges and bins. It starts from the model's weights or adds to its trees. The
-    /// number of parties stays the same unless you set --parties.
+    /// The job keeps the model's means, ranges and bins. It starts from the model's weights or adds
+    /// to its trees. The number of parties stays the same unless you set --parties.
     #[arg(long, value_name = "MODEL.json", conflicts_with_all = ["train", "vertical", "stats"])]
     from: Option<PathBuf>,
-    /// Schema files for a training over columns that different parties hold. Name each file after its party.
+    /// Schema files for a training over columns that different parties hold. Name each file after
+    /// its party.
     ///
     /// A job needs at least three parties, or two with --model boost and --lone-scores.
     #[arg(long, value_name = "PARTY.toml", num_args = 2.., conflicts_with_all = ["validation_fraction", "exact"])]
     vertical: Vec<PathBuf>,
-    /// Permission for the label holder to see the only other party's score of each row (with --vertical and two parties). That
-    /// party must also agree with --seen-alone.
+    /// Permission for the label holder to see the only other party's score of each row (with
+    /// --vertical and two parties). That party must also agree with --seen-alone.
     #[arg(long)]
     lone_scores: bool,
-    /// Party that holds the labels (with --vertical). The default is the only party whose schema file has a target.
+    /// Party that holds the labels (with --vertical). The default is the only party whose schema
+    /// file has a target.
     #[arg(long, value_name = "PARTY", requires = "vertical", conflicts_with = "file", value_parser = parse_name)]
     label_holder: Option<Name>,
-    /// Schema of the tables to compute statistics of: row counts, means, standard deviations, correlations and
-    /// quantiles.
+    /// Schema of the tables to compute statistics of: row counts, means, standard deviations,
+    /// correlations and quantiles.
     #[arg(long, value_name = "SCHEMA.toml", requires = "parties", conflicts_with_all = ["train", "vertical", "exact"])]
     stats: Option<PathBuf>,
     /// Finished model to evaluate on new rows.
     ///
-    /// To compare two models, pass the flag twice, with the old model first. With --score, pass the schema of the
-    /// tables instead.
+    /// To compare two models, pass the flag twice, with the old model first. With --score, pass the
+    /// schema of the tables instead.
     #[arg(
         long,
         value_name = "MODEL.json|SCHEMA.toml",
@@ -88,21 +90,21 @@ pub(super) struct CreateArgs {
     /// Column that holds the probability of the positive class (with --evaluate).
     #[arg(long, value_name = "COLUMN", requires = "evaluate")]
     score: Option<String>,
-    /// Category of people for whom the model's decisions are compared, written as for --by. Can be repeated (with
-    /// --evaluate).
+    /// Category of people for whom the model's decisions are compared, written as for --by. Can be
+    /// repeated (with --evaluate).
     #[arg(long, value_name = "COLUMN", requires = "evaluate")]
     group: Vec<String>,
     /// Score from which a row counts as an alert, for --group (with --evaluate).
     ///
-    /// Pass a probability such as 0.2, or a target on the validation rows: `precision=0.5`, `100` alerts or `1%`
-    /// alerts. By default there are as many alerts as positive validation rows. Without validation rows, the default is
-    /// 0.5.
+    /// Pass a probability such as 0.2, or a target on the validation rows: `precision=0.5`, `100`
+    /// alerts or `1%` alerts. By default there are as many alerts as positive validation rows.
+    /// Without validation rows, the default is 0.5.
     #[arg(long, value_name = "CHOICE", requires = "evaluate")]
     alert_at: Option<AlertChoice>,
     /// Models of one training to test for membership leaks, with the final model last.
     ///
-    /// Parties use the tables that they trained on. Include models of earlier rounds, because what they reveal stays
-    /// revealed.
+    /// Parties use the tables that they trained on. Include models of earlier rounds, because what
+    /// they reveal stays revealed.
     #[arg(
         long,
         value_name = "MODEL.json",
@@ -111,15 +113,16 @@ pub(super) struct CreateArgs {
         conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "exact"]
     )]
     audit: Vec<PathBuf>,
-    /// Column and value that mark the training rows, such as `trained=yes`, if the training had no validation rows
-    /// (with --audit).
+    /// Column and value that mark the training rows, such as `trained=yes`, if the training had no
+    /// validation rows (with --audit).
     #[arg(long, value_name = "COLUMN=VALUE", requires = "audit")]
     member: Option<String>,
     /// Columns to break the result down by. Can be repeated.
     ///
-    /// With --stats, the job counts the rows of each combination of these categories. With --evaluate, it reports the
-    /// quality for each value of a column: `region`, `channel=web,app` if the model lacks the column,
-    /// `date=2026-04..2026-06` for months, or `age=18,30,60` for numeric ranges.
+    /// With --stats, the job counts the rows of each combination of these categories. With
+    /// --evaluate, it reports the quality for each value of a column: `region`, `channel=web,app`
+    /// if the model lacks the column, `date=2026-04..2026-06` for months, or `age=18,30,60` for
+    /// numeric ranges.
     #[arg(long, value_name = "COLUMN,COLUMN")]
     by: Vec<String>,
     #[command(flatten)]
@@ -151,8 +154,8 @@ struct JobKeyArgs {
     /// Size of a word of the sum, in bits: 32 or 64 (the default).
     #[arg(long, value_name = "BITS")]
     modulus_bits: Option<u32>,
-    /// Proof by each party that its vector is within the job's bound, such as the clip of robust training. The default is true
-    /// for robust training with the scheme pad and without groups.
+    /// Proof by each party that its vector is within the job's bound, such as the clip of robust
+    /// training. The default is true for robust training with the scheme pad and without groups.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     prove_bound: Option<bool>,
 }
@@ -263,7 +266,8 @@ async fn create_job(
     };
     args.keys.apply(&mut draft);
     args.settings.training.set_tree_keys(&mut draft)?;
-    // Without an answer the creation fails, because a guess could turn sealed trees into exact ones.
+    // Without an answer the creation fails, because a guess could turn sealed trees into exact
+    // ones.
     let can_seal =
         draft.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
     let is_current = draft.has_current_format();
@@ -279,8 +283,9 @@ async fn create_job(
     Ok(created)
 }
 
-/// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if there is one.
-/// With `limits_labels`, the label noise of a vertical job must fit the default budget.
+/// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if
+/// there is one. With `limits_labels`, the label noise of a vertical job must fit the default
+/// budget.
 pub(in crate::commands) async fn submit(
     client: &Service,
     json: bool,

@@ -13,35 +13,40 @@ fn models() -> PossibleValuesParser {
     PossibleValuesParser::new(USUAL.iter().map(value))
 }
 
-/// Settings of a training. No flag refers to a flag outside this struct, so any command can flatten it.
+/// Settings of a training. No flag refers to a flag outside this struct, so any command can flatten
+/// it.
 #[derive(Clone, Debug, Default, Args)]
 pub(in crate::commands) struct TrainingFlags {
-    /// Model to train. The default is boosted trees, which are sealed if the services allow it, or logistic regression in a
-    /// vertical job.
+    /// Model to train. The default is boosted trees, which are sealed if the services allow it, or
+    /// logistic regression in a vertical job.
     #[arg(long, value_parser = models())]
     pub(in crate::commands) model: Option<String>,
     /// Number of training rounds, trees, or passes over the rows. The default depends on the model.
     #[arg(long)]
     pub(in crate::commands) rounds: Option<u32>,
-    /// Fraction of its rows that every party excludes from training to measure the model, from 0.01 to 0.5.
+    /// Fraction of its rows that every party excludes from training to measure the model, from 0.01
+    /// to 0.5.
     #[arg(long, alias = "held-out", value_name = "FRACTION")]
     pub(in crate::commands) validation_fraction: Option<f64>,
-    /// Maximum number of rows of a table that counts in full. A larger table contributes only a sample. The default is
-    /// 1048576; for all parties together, it is 2^32 with boosted trees and evaluations, and 2^25 with statistics.
+    /// Maximum number of rows of a table that counts in full. A larger table contributes only a
+    /// sample. The default is 1048576; for all parties together, it is 2^32 with boosted trees and
+    /// evaluations, and 2^25 with statistics.
     #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u64).range(MIN_TABLE_ROWS..))]
     pub(in crate::commands) max_rows: Option<u64>,
-    /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the aggregator, the job's creator and
-    /// every party.
+    /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the
+    /// aggregator, the job's creator and every party.
     #[arg(long)]
     pub(in crate::commands) exact: bool,
-    /// Column of dates or times. Every party validates boosted trees on its newest rows instead of random ones.
+    /// Column of dates or times. Every party validates boosted trees on its newest rows instead of
+    /// random ones.
     #[arg(long, value_name = "COLUMN")]
     pub(in crate::commands) validation_date: Option<String>,
-    /// Number of trees without a lower validation loss after which the training stops. The default is no early stopping, or 20
-    /// if you omit the number.
+    /// Number of trees without a lower validation loss after which the training stops. The default
+    /// is no early stopping, or 20 if you omit the number.
     #[arg(long = "early-stopping", value_name = "TREES", num_args = 0..=1, default_missing_value = "20")]
     pub(in crate::commands) patience: Option<u32>,
-    /// Numeric columns with which the score of boosted trees must not fall (1) or rise (-1), such as `amount=1,age=-1`.
+    /// Numeric columns with which the score of boosted trees must not fall (1) or rise (-1), such
+    /// as `amount=1,age=-1`.
     #[arg(long, value_name = "COLUMN=1|-1", value_delimiter = ',', value_parser = parse_direction)]
     monotone: Vec<(String, i8)>,
     /// Number of levels of splits of a boosted tree, from 1 to 12.
