@@ -1,8 +1,16 @@
-//! Programs that were written for a released version still compile: moved code is re-exported from where it was, and a
-//! struct that they can build by a literal has no new field. What stands behind a name is for its own tests.
+//! Programs that were written for a released version still compile. Moved code is re-exported from
+//! where it was, and fields, constants and signatures keep their types. A struct that programs can
+//! build by a literal has no new field, and an exhaustive enum has no new variant.
 //!
-//! `cargo xtask released` writes the lists from the released commits.
-#![allow(deprecated, unused_imports, dead_code, reason = "old names are only looked up")]
+//! `cargo xtask released` writes `exported.rs` from the released commits. If that file stops
+//! compiling, repair the library: the file changes only with a release.
+#![allow(
+    deprecated,
+    non_snake_case,
+    unused,
+    clippy::all,
+    reason = "the generated code repeats released signatures, and never runs"
+)]
 
 /// Imports names from a module or an enum.
 macro_rules! imports {
@@ -11,7 +19,7 @@ macro_rules! imports {
     };
 }
 
-/// Names methods and constants of a type.
+/// Names methods and constants of a type whose definitions the generator cannot see.
 macro_rules! members {
     ($type:ty: $($name:ident)+) => {
         const _: fn() = || {
@@ -20,30 +28,55 @@ macro_rules! members {
     };
 }
 
-/// Builds a struct from all of its fields.
-macro_rules! literal {
-    ($($part:ident)::+: $($field:tt)*) => {
-        const _: fn() = || {
-            let _ = $($part)::+ { $($field: any()),* };
-        };
-    };
+/// Requires a value to have exactly this type. The tuple prevents coercions.
+macro_rules! is {
+    ($value:expr, $type:ty) => {{
+        let found = ($value,);
+        let _: ($type,) = found;
+    }};
 }
 
 fn any<T>() -> T {
-    unreachable!("the lists are only compiled")
+    unreachable!("the checks are only compiled")
+}
+
+fn output<F: Future>(_: F) -> F::Output {
+    any()
 }
 
 include!("exported.rs");
 
+const EXPORTED: &str = include_str!("exported.rs");
+
+fn is_imported(module: &str, name: &str) -> bool {
+    let start = format!("imports!({module}: ");
+    let mut lines = EXPORTED.lines().filter(|line| line.starts_with(&start));
+    lines.any(|line| line.split([' ', ')']).any(|word| word == name))
+}
+
+/// Returns the checks of an item.
+fn find_checks(path: &str) -> &'static str {
+    let (_, rest) = EXPORTED.split_once(&format!("use {path} as This;")).expect(path);
+    rest.split_once("\n};").expect(path).0
+}
+
 #[test]
-fn the_lists_hold_what_is_known_to_be_released() {
-    let lists = include_str!("exported.rs");
-    let has = |start: &str, name: &str| {
-        let mut lines = lists.lines().filter(|line| line.starts_with(start));
-        lines.any(|line| line.split([' ', ')']).any(|word| word == name))
-    };
-    assert!(has("imports!(quorate_server::http:", "Door"));
-    assert!(has("imports!(quorate_client::engine:", "open_to_bulk"));
-    assert!(has("members!(quorate_client::Party:", "connect"));
-    assert!(has("literal!(quorate_client::JobSpec:", "max_parties"));
+fn what_is_known_to_be_released_is_frozen() {
+    assert!(is_imported("quorate_server::http", "Door"));
+    assert!(is_imported("quorate_client::engine", "open_to_bulk"));
+    assert!(is_imported("quorate_protocols", "refusal"));
+    assert!(find_checks("quorate_client::Party").contains("fn connect("));
+    let job = find_checks("quorate_client::JobSpec");
+    assert!(job.contains("is!(max_parties, &u32)") && !job.contains(".."));
+    for (path, variant) in [("ColumnKind", "This::Role {"), ("Workload", "This::Scaled {")] {
+        let kind = find_checks(&format!("quorate_protocols::workload::{path}"));
+        assert!(kind.contains(variant) && !kind.contains("_other =>"), "{path}");
+    }
+}
+
+#[test]
+fn what_only_our_crates_may_use_is_not_frozen() {
+    assert!(!is_imported("quorate_protocols", "sealed"));
+    assert!(!EXPORTED.contains("::internal:"));
+    assert!(!EXPORTED.contains("settle_sealing"));
 }

@@ -1,20 +1,26 @@
-//! Writes the test that everything which a release exported can still be used.
+//! Writes the test that everything which a release offered can still be used, with the same types.
 //!
-//! The test imports every public path, names every method and constant of a type, and lists all fields of the structs that
-//! programs can build by a literal. The lists come from the sources of the released commits.
+//! A release offers what is public and not `#[doc(hidden)]`, and its hidden old names. An item stays
+//! frozen if a later release hides it. The newest release decides types, fields and variants.
 
+mod checks;
+mod macros;
 mod names;
+mod types;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use names::{DEPTH, Export, ItemPath, ReleaseNames, child};
+use checks::TypeChecks;
+use names::{Export, Exposure, ItemPath, ReleaseNames, child, is_hidden, is_left_out};
+use syn::{ImplItem, Item, ItemImpl};
+use types::TypeWriter;
 
 /// The released commits, oldest first.
-const RELEASES: [&str; 4] = ["b0f3459", "c04b42b", "1ab7489a", "641469f9"];
+const RELEASES: [&str; 5] = ["b0f3459", "c04b42b", "1ab7489a", "641469f9", "0500cb59"];
 
 /// The libraries, by folder.
 const CRATES: [(&str, &str); 10] = [
@@ -33,55 +39,56 @@ const CRATES: [(&str, &str); 10] = [
 /// Crates and modules that may change. Only what other paths re-export from them is released.
 const INTERNAL: [&str; 3] = ["quorate_service", "quorate_authority", "internal"];
 
-/// Methods that take more types of arguments today. Calls compile as before, but they cannot be named without a type.
-const NOW_GENERIC: [&str; 5] = [
-    "Fleet::add_bank",
-    "KeyFixture::run",
-    "Keying::missing",
-    "Keying::waits_for",
-    "Transport::create_job",
+/// The libraries of other projects that the test can name. It writes `_` for a type of any other.
+const FOREIGN_CRATES: [&str; 12] = [
+    "anyhow",
+    "core",
+    "curve25519_dalek",
+    "rand_chacha",
+    "rand_core",
+    "reqwest",
+    "serde",
+    "serde_json",
+    "std",
+    "tokio",
+    "toml",
+    "zeroize",
 ];
 
 /// The file that the test includes.
 const WRITTEN: &str = "tests/released/exported.rs";
 
-/// What the test uses.
+/// The path that the test uses for an item, by the path of its definition.
+type PublicPaths = BTreeMap<ItemPath, ItemPath>;
+
+/// The names that any release has offered.
 #[derive(Default)]
 struct PublicSurface {
     /// Names by the module or enum that they are imported from.
-    imports: BTreeMap<String, BTreeSet<String>>,
+    imports: BTreeMap<ItemPath, BTreeSet<String>>,
     /// Methods and constants by type.
-    members: BTreeMap<String, BTreeSet<String>>,
-    /// Fields by struct.
-    literals: BTreeMap<String, Vec<String>>,
+    members: BTreeMap<ItemPath, BTreeSet<String>>,
 }
 
-/// Writes the test anew.
+/// Writes the test anew, and prints how many items it checks.
 ///
 /// # Errors
 /// When git lacks a released commit, or the file cannot be written.
 pub(crate) fn write(root: &Path) -> Result<Vec<String>> {
     let mut surface = PublicSurface::default();
+    let mut newest = None;
     for commit in RELEASES {
         let read = |file: &str| show(root, commit, file);
         ensure!(read("Cargo.toml").is_some(), "git does not have the released commit {commit}");
-        let mut release = ReleaseNames::default();
-        for (folder, name) in CRATES {
-            let Some(text) = read(&format!("{folder}/src/lib.rs")) else { continue };
-            let module = vec![name.to_owned()];
-            release.names.insert(module.clone(), (Export::Module, true));
-            release.add(
-                &syn::parse_file(&text)?.items,
-                &module,
-                &format!("{folder}/src"),
-                &read,
-            )?;
-        }
-        // Where releases differ in the fields of a struct, the last one counts.
-        surface.literals.clear();
-        surface.add(&release);
+        let release = ReleaseNames::read(&read)?;
+        let paths = surface.add_imports(&release);
+        surface.add_members(&release, &paths);
+        newest = Some((release, paths));
     }
-    std::fs::write(root.join(WRITTEN), surface.to_rust()?).context(WRITTEN)?;
+    let (release, paths) = newest.context("no commit is released")?;
+    let checks = surface.check_types(&release, &paths);
+    std::fs::write(root.join(WRITTEN), surface.to_rust(&checks)?).context(WRITTEN)?;
+    println!("{}", checks.summarize());
     Ok(Vec::new())
 }
 
@@ -92,68 +99,107 @@ fn show(root: &Path, commit: &str, file: &str) -> Option<String> {
     shown.status.success().then(|| String::from_utf8_lossy(&shown.stdout).into_owned())
 }
 
+/// Returns the methods and constants of a block, each with its name and exposure.
+fn list_members(block: &ItemImpl) -> impl Iterator<Item = (&ImplItem, String, Exposure)> {
+    let most = if is_hidden(&block.attrs) { Exposure::Hidden } else { Exposure::Offered };
+    block.items.iter().filter_map(move |member| {
+        let (attributes, visibility, name) = match member {
+            ImplItem::Const(item) => (&item.attrs, &item.vis, &item.ident),
+            ImplItem::Fn(item) => (&item.attrs, &item.vis, &item.sig.ident),
+            _ => return None,
+        };
+        let exposure = Exposure::of(visibility, attributes).min(most);
+        (!is_left_out(attributes)).then(|| (member, name.to_string(), exposure))
+    })
+}
+
 impl PublicSurface {
-    /// Adds everything that can be reached from the root of a crate. Types are looked into under their shortest path.
-    fn add(&mut self, release: &ReleaseNames) {
-        let mut members: BTreeMap<ItemPath, Vec<&String>> = BTreeMap::new();
-        for (path, name) in &release.members {
-            members.entry(release.resolve(path, DEPTH).unwrap_or_default()).or_default().push(name);
+    /// Adds the names that `release` offers. Returns the shortest path of each item that is frozen.
+    fn add_imports(&mut self, release: &ReleaseNames) -> PublicPaths {
+        let mut paths = PublicPaths::new();
+        // Old names come last, so that the checks use today's.
+        for least in [Exposure::Offered, Exposure::OldName] {
+            let roots = CRATES.iter().filter(|(_, name)| !INTERNAL.contains(name));
+            let mut queue: VecDeque<ItemPath> = roots.map(|(_, name)| child(&[], name)).collect();
+            while let Some(path) = queue.pop_front() {
+                let Some(defined) = release.resolve(&path) else { continue };
+                if let Some(Export::Module) = release.get(&defined) {
+                    let mut names = release.list_names(&defined, least);
+                    names.retain(|name| !INTERNAL.contains(&name.as_str()));
+                    queue.extend(names.iter().map(|name| child(&path, name)));
+                    self.imports.entry(path).or_default().extend(names);
+                } else {
+                    paths.entry(defined).or_insert(path);
+                }
+            }
         }
-        let roots = CRATES.iter().filter(|(_, name)| !INTERNAL.contains(name));
-        let roots = roots.map(|(_, name)| vec![(*name).to_owned()]);
-        let mut queue: std::collections::VecDeque<ItemPath> = roots.collect();
-        let mut seen = BTreeSet::new();
-        while let Some(path) = queue.pop_front() {
-            let Some(defined) = release.resolve(&path, DEPTH) else { continue };
-            let (Some((export, _)), shown) = (release.names.get(&defined), path.join("::")) else {
-                continue;
-            };
-            if matches!(export, Export::Module) {
-                let mut names = release.public_names(&defined);
-                names.retain(|name| !INTERNAL.contains(&name.as_str()));
-                queue.extend(names.iter().map(|name| child(&path, name)));
-                self.imports.entry(shown).or_default().extend(names);
-                continue;
+        // An earlier release may have offered what this one hides.
+        for (module, names) in &self.imports {
+            for path in names.iter().map(|name| child(module, name)) {
+                if let Some(defined) = release.resolve(&path) {
+                    paths.entry(defined).or_insert(path);
+                }
             }
-            if !seen.insert(defined.clone()) {
-                continue;
-            }
-            if let Export::Enum(variants) = export {
-                self.imports.entry(shown.clone()).or_default().extend(variants.iter().cloned());
-            }
-            if release.generic.contains(&defined) {
-                continue;
-            }
-            if let Export::Struct(Some(fields)) = export {
-                self.literals.insert(shown.clone(), fields.clone());
-            }
-            if let Some(names) = members.get(&defined) {
-                self.members.entry(shown).or_default().extend(names.iter().copied().cloned());
-            }
+        }
+        for (defined, path) in &paths {
+            let Some(Export::Definition(item)) = release.get(defined) else { continue };
+            let Item::Enum(item) = &**item else { continue };
+            let variants = item.variants.iter();
+            let offered = variants.filter(|one| !is_left_out(&one.attrs) && !is_hidden(&one.attrs));
+            let names = offered.map(|variant| variant.ident.to_string());
+            self.imports.entry(path.clone()).or_default().extend(names);
+        }
+        paths
+    }
+
+    /// Adds the members that `release` offers, and lists earlier ones under their type's path in it.
+    fn add_members(&mut self, release: &ReleaseNames, paths: &PublicPaths) {
+        for (earlier, names) in std::mem::take(&mut self.members) {
+            let path = release.resolve(&earlier).and_then(|defined| paths.get(&defined).cloned());
+            self.members.entry(path.unwrap_or(earlier)).or_default().extend(names);
+        }
+        for (defined, _, block) in release.list_blocks() {
+            let Some(path) = paths.get(&defined) else { continue };
+            let offered = list_members(block).filter(|member| member.2 == Exposure::Offered);
+            self.members.entry(path.clone()).or_default().extend(offered.map(|member| member.1));
         }
     }
 
-    fn to_rust(&self) -> Result<String> {
-        let list = |names: &mut dyn Iterator<Item = &String>| {
-            names.map(String::as_str).collect::<Vec<_>>().join(" ")
-        };
+    /// Returns the checks of all frozen items. Only the members that get none remain in `self`.
+    fn check_types(&mut self, release: &ReleaseNames, paths: &PublicPaths) -> TypeChecks {
+        let mut checks = TypeChecks::default();
+        for (defined, path) in paths {
+            if let (Some(Export::Definition(item)), Some((_, module))) =
+                (release.get(defined), defined.split_last())
+            {
+                checks.add_item(&TypeWriter::new(release, paths, module, path), item);
+            }
+        }
+        let frozen = self.members.clone();
+        for (defined, module, block) in release.list_blocks() {
+            let Some(path) = paths.get(&defined) else { continue };
+            let writer = TypeWriter::new(release, paths, module, path);
+            for (member, name, _) in list_members(block) {
+                if frozen.get(path).is_some_and(|names| names.contains(&name)) {
+                    checks.add_member(&writer, block, member);
+                    self.members.entry(path.clone()).or_default().remove(&name);
+                }
+            }
+        }
+        checks
+    }
+
+    fn to_rust(&self, checks: &TypeChecks) -> Result<String> {
         let mut text =
             format!("// Written by `cargo xtask released` from {}.\n", RELEASES.join(", "));
-        for (path, names) in self.imports.iter().filter(|(_, names)| !names.is_empty()) {
-            writeln!(text, "imports!({path}: {});", list(&mut names.iter()))?;
+        writeln!(text, "// {}", checks.summarize())?;
+        for (list, paths) in [("imports", &self.imports), ("members", &self.members)] {
+            for (path, names) in paths.iter().filter(|(_, names)| !names.is_empty()) {
+                let names = Vec::from_iter(names.iter().map(String::as_str)).join(" ");
+                writeln!(text, "{list}!({}: {names});", path.join("::"))?;
+            }
         }
-        for (path, names) in &self.members {
-            let is_generic =
-                |name| NOW_GENERIC.iter().any(|own| format!("{path}::{name}").ends_with(own));
-            writeln!(
-                text,
-                "members!({path}: {});",
-                list(&mut names.iter().filter(|name| !is_generic(*name)))
-            )?;
-        }
-        for (path, fields) in &self.literals {
-            writeln!(text, "literal!({path}: {});", list(&mut fields.iter()))?;
-        }
+        checks.write(&mut text)?;
         Ok(text)
     }
 }

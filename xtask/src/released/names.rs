@@ -1,210 +1,269 @@
-//! Reads the names in the sources of one release, and resolves paths to their definitions.
+//! Reads the items in the sources of one release, and resolves paths to their definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result};
-use syn::{Attribute, Fields, FnArg, ImplItem, Item, Type, UseTree, Visibility};
+use syn::{Attribute, Item, ItemImpl, Type, UseTree, Visibility};
 
-use super::CRATES;
+use super::{CRATES, FOREIGN_CRATES, macros};
+
+/// More steps than any chain of aliases has.
+const DEPTH: u8 = 24;
 
 /// An absolute path: crate, modules and a name.
 pub(super) type ItemPath = Vec<String>;
 
-/// What a module offers under a name.
-#[derive(Clone)]
+/// Returns a file of the release, or `None` if the release lacks it.
+pub(super) type ReadFile<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// What a module has under a name.
 pub(super) enum Export {
     Module,
-    /// A struct. It has fields here if programs can build it by a literal.
-    Struct(Option<Vec<String>>),
-    Enum(Vec<String>),
-    Other,
+    Definition(Box<Item>),
     /// A name that was imported from another path.
     Alias(ItemPath),
+}
+
+/// Who may use an item.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Exposure {
+    Private,
+    /// Public but `#[doc(hidden)]`, and so for our own crates.
+    Hidden,
+    /// A hidden `pub use New as Old`.
+    OldName,
+    Offered,
+}
+
+impl Exposure {
+    pub(super) fn of(visibility: &Visibility, attributes: &[Attribute]) -> Self {
+        match visibility {
+            Visibility::Public(_) if is_hidden(attributes) => Self::Hidden,
+            Visibility::Public(_) => Self::Offered,
+            _ => Self::Private,
+        }
+    }
 }
 
 /// The names in all modules of one release.
 #[derive(Default)]
 pub(super) struct ReleaseNames {
-    /// Every name, and whether it is public.
-    pub(super) names: BTreeMap<ItemPath, (Export, bool)>,
-    /// Modules that re-export everything of another.
-    globs: Vec<(ItemPath, ItemPath)>,
-    /// Public methods and constants, by the path that their `impl` names.
-    pub(super) members: Vec<(ItemPath, String)>,
-    /// Types with type parameters, which the test cannot choose.
-    pub(super) generic: BTreeSet<ItemPath>,
+    names: BTreeMap<ItemPath, (Export, Exposure)>,
+    /// Modules that import everything of another.
+    globs: Vec<(ItemPath, ItemPath, Exposure)>,
+    /// The `impl` blocks without a trait, each with its module.
+    blocks: Vec<(ItemPath, ItemImpl)>,
 }
 
 pub(super) fn child(module: &[String], name: &impl ToString) -> ItemPath {
     module.iter().cloned().chain([name.to_string()]).collect()
 }
 
-fn is_public(visibility: &Visibility) -> bool {
-    matches!(visibility, Visibility::Public(_))
+/// Returns the arguments of each attribute `#[name(…)]`.
+fn list_arguments(attributes: &[Attribute], name: &str) -> impl Iterator<Item = String> {
+    let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
+    lists.filter(move |list| list.path.is_ident(name)).map(|list| list.tokens.to_string())
+}
+
+pub(super) fn is_hidden(attributes: &[Attribute]) -> bool {
+    list_arguments(attributes, "doc").any(|argument| argument == "hidden")
 }
 
 /// Whether an item exists only in tests, or only without a feature.
-fn is_left_out(attributes: &[Attribute]) -> bool {
-    let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
-    let mut conditions = lists.filter(|list| list.path.is_ident("cfg"));
-    conditions.any(|list| {
-        let condition = list.tokens.to_string();
+pub(super) fn is_left_out(attributes: &[Attribute]) -> bool {
+    list_arguments(attributes, "cfg").any(|condition| {
         condition == "test" || condition.starts_with("not") || condition.contains("testkit")
     })
 }
 
 impl ReleaseNames {
+    /// Reads all libraries that the release has.
+    pub(super) fn read(read: ReadFile<'_>) -> Result<Self> {
+        let mut release = Self::default();
+        for (folder, name) in CRATES {
+            let Some(text) = read(&format!("{folder}/src/lib.rs")) else { continue };
+            let module = vec![name.to_owned()];
+            release.insert(module.clone(), Export::Module, Exposure::Offered);
+            release.add(syn::parse_file(&text)?.items, &module, &format!("{folder}/src"), read)?;
+        }
+        Ok(release)
+    }
+
     /// Adds the items of `module`, whose submodules are in `folder`.
-    pub(super) fn add(
+    fn add(
         &mut self,
-        items: &[Item],
+        items: Vec<Item>,
         module: &[String],
         folder: &str,
-        read: &impl Fn(&str) -> Option<String>,
+        read: ReadFile<'_>,
     ) -> Result<()> {
         for item in items {
-            let (attributes, visibility, name, export) = match item {
-                Item::Mod(own) if !is_left_out(&own.attrs) => {
-                    let folder = format!("{folder}/{}", own.ident);
-                    let items = if let Some((_, items)) = &own.content {
-                        items.clone()
-                    } else {
-                        let text = read(&format!("{folder}.rs"))
-                            .or_else(|| read(&format!("{folder}/mod.rs")));
-                        syn::parse_file(&text.with_context(|| format!("no source of {folder}"))?)?
-                            .items
-                    };
-                    self.add(&items, &child(module, &own.ident), &folder, read)?;
-                    (&own.attrs, &own.vis, &own.ident, Export::Module)
-                }
-                Item::Struct(own) => {
-                    self.note_generics(&own.generics, child(module, &own.ident));
-                    (&own.attrs, &own.vis, &own.ident, Export::Struct(literal_fields(own)))
-                }
-                Item::Enum(own) => {
-                    self.note_generics(&own.generics, child(module, &own.ident));
-                    let variants = own.variants.iter().filter(|own| !is_left_out(&own.attrs));
-                    let variants = variants.map(|variant| variant.ident.to_string()).collect();
-                    (&own.attrs, &own.vis, &own.ident, Export::Enum(variants))
-                }
-                Item::Const(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
-                Item::Static(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
-                Item::Trait(own) => (&own.attrs, &own.vis, &own.ident, Export::Other),
-                Item::Type(own) => {
-                    self.note_generics(&own.generics, child(module, &own.ident));
-                    (&own.attrs, &own.vis, &own.ident, Export::Other)
-                }
-                Item::Fn(own) => (&own.attrs, &own.vis, &own.sig.ident, Export::Other),
-                Item::Use(own) if !is_left_out(&own.attrs) => {
-                    self.add_use(&own.tree, module, Vec::new(), is_public(&own.vis));
+            let (attributes, visibility, name) = match &item {
+                Item::Struct(item) => (&item.attrs, &item.vis, &item.ident),
+                Item::Enum(item) => (&item.attrs, &item.vis, &item.ident),
+                Item::Const(item) => (&item.attrs, &item.vis, &item.ident),
+                Item::Static(item) => (&item.attrs, &item.vis, &item.ident),
+                Item::Trait(item) => (&item.attrs, &item.vis, &item.ident),
+                Item::Type(item) => (&item.attrs, &item.vis, &item.ident),
+                Item::Fn(item) => (&item.attrs, &item.vis, &item.sig.ident),
+                _ => {
+                    self.add_container(item, module, folder, read)?;
                     continue;
                 }
-                Item::Impl(own) if own.trait_.is_none() && !is_left_out(&own.attrs) => {
-                    self.add_members(own, module);
-                    continue;
-                }
-                _ => continue,
             };
             if !is_left_out(attributes) {
-                self.insert(child(module, name), export, is_public(visibility));
+                let (path, exposure) = (child(module, name), Exposure::of(visibility, attributes));
+                self.insert(path, Export::Definition(Box::new(item)), exposure);
             }
         }
         Ok(())
     }
 
-    /// A function can have the name of a module: the module stays, and is public if one of them is.
-    fn insert(&mut self, path: ItemPath, export: Export, is_public: bool) {
-        let known = self
-            .names
-            .get(&path)
-            .map(|(export, is_public)| (matches!(export, Export::Module), *is_public));
-        if known.is_none_or(|(is_module, was_public)| !is_module && (is_public || !was_public)) {
-            self.names.insert(path, (export, is_public));
-        }
-    }
-
-    fn note_generics(&mut self, generics: &syn::Generics, path: ItemPath) {
-        if generics.params.len() > generics.lifetimes().count() {
-            self.generic.insert(path);
-        }
-    }
-
-    fn add_use(&mut self, tree: &UseTree, module: &[String], prefix: ItemPath, is_public: bool) {
-        let (from, name) = match tree {
-            UseTree::Path(own) => {
-                return self.add_use(&own.tree, module, child(&prefix, &own.ident), is_public);
+    /// Adds an item that holds or imports other items.
+    fn add_container(
+        &mut self,
+        item: Item,
+        module: &[String],
+        folder: &str,
+        read: ReadFile<'_>,
+    ) -> Result<()> {
+        match item {
+            Item::Mod(item) if !is_left_out(&item.attrs) => {
+                let (path, folder) =
+                    (child(module, &item.ident), format!("{folder}/{}", item.ident));
+                let items = if let Some((_, items)) = item.content {
+                    items
+                } else {
+                    let text =
+                        read(&format!("{folder}.rs")).or_else(|| read(&format!("{folder}/mod.rs")));
+                    syn::parse_file(&text.with_context(|| format!("no source of {folder}"))?)?.items
+                };
+                self.add(items, &path, &folder, read)?;
+                self.insert(path, Export::Module, Exposure::of(&item.vis, &item.attrs));
             }
-            UseTree::Group(own) => {
-                return own
+            Item::Use(item) if !is_left_out(&item.attrs) => {
+                self.add_use(&item.tree, module, Vec::new(), Exposure::of(&item.vis, &item.attrs));
+            }
+            Item::Impl(item) if item.trait_.is_none() && !is_left_out(&item.attrs) => {
+                self.blocks.push((module.to_vec(), item));
+            }
+            Item::Macro(item) => {
+                self.add(macros::expand(&item.mac, read)?, module, folder, read)?
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// A function can have the name of a module. The module stays, because paths lead through it.
+    fn insert(&mut self, path: ItemPath, export: Export, exposure: Exposure) {
+        let replaces = |(known, before): &(Export, Exposure)| {
+            !matches!(known, Export::Module)
+                && (matches!(export, Export::Module) || exposure >= *before)
+        };
+        if self.names.get(&path).is_none_or(replaces) {
+            self.names.insert(path, (export, exposure));
+        }
+    }
+
+    fn add_use(&mut self, tree: &UseTree, module: &[String], prefix: ItemPath, exposure: Exposure) {
+        let (from, name) = match tree {
+            UseTree::Path(tree) => {
+                return self.add_use(&tree.tree, module, child(&prefix, &tree.ident), exposure);
+            }
+            UseTree::Group(tree) => {
+                return tree
                     .items
                     .iter()
-                    .for_each(|tree| self.add_use(tree, module, prefix.clone(), is_public));
+                    .for_each(|branch| self.add_use(branch, module, prefix.clone(), exposure));
             }
             UseTree::Glob(_) => {
-                return self
-                    .globs
-                    .extend(is_public.then(|| (module.to_vec(), absolute(module, &prefix))));
+                return self.globs.push((module.to_vec(), absolute(module, &prefix), exposure));
             }
-            UseTree::Name(own) => (&own.ident, &own.ident),
-            UseTree::Rename(own) => (&own.ident, &own.rename),
+            UseTree::Name(tree) => (&tree.ident, &tree.ident),
+            UseTree::Rename(tree) => (&tree.ident, &tree.rename),
         };
+        let is_old = exposure == Exposure::Hidden && from != name;
+        let exposure = if is_old { Exposure::OldName } else { exposure };
         let from = if from == "self" { prefix } else { child(&prefix, from) };
         let name = if name == "self" { from.last().cloned() } else { Some(name.to_string()) };
         if let Some(name) = name.filter(|name| name != "_") {
-            self.insert(child(module, &name), Export::Alias(absolute(module, &from)), is_public);
+            self.insert(child(module, &name), Export::Alias(absolute(module, &from)), exposure);
         }
     }
 
-    fn add_members(&mut self, block: &syn::ItemImpl, module: &[String]) {
-        let Type::Path(own) = &*block.self_ty else { return };
-        let names: ItemPath = own.path.segments.iter().map(|part| part.ident.to_string()).collect();
-        let members = block.items.iter().filter_map(|item| match item {
-            ImplItem::Const(own) if is_public(&own.vis) => Some((&own.attrs, &own.ident)),
-            ImplItem::Fn(own) if is_public(&own.vis) && !is_generic(&own.sig) => {
-                Some((&own.attrs, &own.sig.ident))
-            }
-            _ => None,
-        });
-        let members = members.filter(|(attributes, _)| !is_left_out(attributes));
-        self.members.extend(members.map(|(_, name)| (absolute(module, &names), name.to_string())));
+    /// Returns what is defined at a resolved path.
+    pub(super) fn get(&self, defined: &[String]) -> Option<&Export> {
+        self.names.get(defined).map(|(export, _)| export)
     }
 
-    /// Follows aliases to the place where `path` is defined. Returns `None` for items of other projects.
-    pub(super) fn resolve(&self, path: &[String], depth: u8) -> Option<ItemPath> {
+    /// Follows aliases to the place where `path` is defined. A path into one of [`FOREIGN_CRATES`]
+    /// stays as it is, and one into another project yields `None`.
+    pub(super) fn resolve(&self, path: &[String]) -> Option<ItemPath> {
+        self.resolve_within(path, DEPTH)
+    }
+
+    /// Resolves a path that is written in `module`.
+    pub(super) fn resolve_in(&self, module: &[String], path: &syn::Path) -> Option<ItemPath> {
+        let written = Vec::from_iter(path.segments.iter().map(|part| part.ident.to_string()));
+        self.resolve(&absolute(module, &written))
+    }
+
+    fn resolve_within(&self, path: &[String], depth: u8) -> Option<ItemPath> {
         let (name, module) = path.split_last()?;
         let depth = depth.checked_sub(1)?;
-        let module = if module.is_empty() { Vec::new() } else { self.resolve(module, depth)? };
+        let module =
+            if module.is_empty() { Vec::new() } else { self.resolve_within(module, depth)? };
         let path = child(&module, name);
-        match self.names.get(&path) {
-            Some((Export::Alias(from), _)) => self.resolve(from, depth),
+        match self.get(&path) {
+            Some(Export::Alias(from)) => self.resolve_within(from, depth),
             Some(_) => Some(path),
-            None => self.globs_of(&module).find_map(|from| self.resolve(&child(from, name), depth)),
+            None if is_foreign(&path) => Some(path),
+            None => {
+                let globs = self.list_globs(&module, Exposure::Private);
+                let mut ours = globs.filter(|from| !is_foreign(from));
+                ours.find_map(|from| self.resolve_within(&child(from, name), depth / 2))
+            }
         }
     }
 
-    fn globs_of(&self, module: &[String]) -> impl Iterator<Item = &ItemPath> {
-        self.globs.iter().filter(move |(own, _)| own == module).map(|(_, from)| from)
+    fn list_globs(&self, module: &[String], least: Exposure) -> impl Iterator<Item = &ItemPath> {
+        let globs = self.globs.iter();
+        globs
+            .filter(move |(of, _, exposure)| of == module && *exposure >= least)
+            .map(|glob| &glob.1)
     }
 
-    /// Returns the public names of a module.
-    pub(super) fn public_names(&self, module: &[String]) -> BTreeSet<String> {
-        let own = self.names.iter().filter(|(_, (_, is_public))| *is_public);
-        let own = own.filter_map(|(path, _)| path.split_last().filter(|(_, of)| *of == module));
-        let mut names: BTreeSet<String> = own.map(|(name, _)| name.clone()).collect();
-        for from in self.globs_of(module).filter_map(|from| self.resolve(from, DEPTH)) {
-            names.extend(self.public_names(&from));
+    /// Returns the names of a module that have at least this exposure.
+    pub(super) fn list_names(&self, module: &[String], least: Exposure) -> BTreeSet<String> {
+        let offered = self.names.iter().filter(|(_, (_, exposure))| *exposure >= least);
+        let here =
+            offered.filter_map(|(path, _)| path.split_last().filter(|(_, of)| *of == module));
+        let mut names: BTreeSet<String> = here.map(|(name, _)| name.clone()).collect();
+        for from in self.list_globs(module, least).filter_map(|from| self.resolve(from)) {
+            names.extend(self.list_names(&from, least));
         }
         names
     }
+
+    /// Returns each `impl` block without a trait, after the definition of its type and its module.
+    pub(super) fn list_blocks(&self) -> impl Iterator<Item = (ItemPath, &ItemPath, &ItemImpl)> {
+        self.blocks.iter().filter_map(|(module, block)| {
+            let Type::Path(of) = &*block.self_ty else { return None };
+            Some((self.resolve_in(module, &of.path)?, module, block))
+        })
+    }
 }
 
-/// More steps than any chain of aliases has.
-pub(super) const DEPTH: u8 = 24;
+pub(super) fn is_foreign(path: &[String]) -> bool {
+    path.first().is_some_and(|name| FOREIGN_CRATES.contains(&name.as_str()))
+}
 
 /// Returns the absolute form of a path that is written in `module`.
 fn absolute(module: &[String], written: &[String]) -> ItemPath {
-    let is_crate = |name: &String| CRATES.iter().any(|(_, own)| own == name);
-    let mut path = if written.first().is_some_and(is_crate) { Vec::new() } else { module.to_vec() };
+    let is_crate = |name: &String| CRATES.iter().any(|(_, known)| known == name);
+    let is_absolute = written.first().is_some_and(is_crate) || is_foreign(written);
+    let mut path = if is_absolute { Vec::new() } else { module.to_vec() };
     for part in written {
         match part.as_str() {
             "crate" => path.truncate(1),
@@ -214,29 +273,4 @@ fn absolute(module: &[String], written: &[String]) -> ItemPath {
         }
     }
     path
-}
-
-/// Returns the fields of a struct that other crates can build by a literal.
-fn literal_fields(own: &syn::ItemStruct) -> Option<Vec<String>> {
-    let is_closed = own.attrs.iter().any(|attribute| attribute.path().is_ident("non_exhaustive"));
-    let is_open = !is_closed && own.fields.iter().all(|field| is_public(&field.vis));
-    let name = |(index, field): (usize, &syn::Field)| {
-        field.ident.as_ref().map_or(index.to_string(), ToString::to_string)
-    };
-    (is_open && !matches!(own.fields, Fields::Unit))
-        .then(|| own.fields.iter().enumerate().map(name).collect())
-}
-
-/// Whether a function can only be named with type arguments.
-fn is_generic(signature: &syn::Signature) -> bool {
-    struct FindImpl(bool);
-    impl syn::visit::Visit<'_> for FindImpl {
-        fn visit_type_impl_trait(&mut self, _: &syn::TypeImplTrait) {
-            self.0 = true;
-        }
-    }
-    let mut found =
-        FindImpl(signature.generics.params.len() > signature.generics.lifetimes().count());
-    signature.inputs.iter().for_each(|input: &FnArg| syn::visit::visit_fn_arg(&mut found, input));
-    found.0
 }
