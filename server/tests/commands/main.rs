@@ -29,6 +29,7 @@ mod own_rows;
 mod proxy;
 mod queue;
 mod readme;
+mod recorded_jobs;
 mod reference;
 mod released;
 mod restores;

@@ -1,0 +1,140 @@
+//! The requests and manifests of frozen jobs, which 0.5.0 has recorded in `tests/jobs`.
+//!
+//! A job that yields other bytes may not run on released services, or compute something else. After
+//! a deliberate change of a default, `QUORATE_BLESS=1` rewrites `recorded.tsv`.
+
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, channel};
+
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use quorate_client::api::{JobFile, from_json};
+use quorate_client::internal::{JobDraft, Services};
+use quorate_crypto::keys::Identity;
+use quorate_protocols::job::AuthorityKey;
+use quorate_protocols::wire::Name;
+use quorate_tests::testbed::text;
+use serde_json::{Value, json};
+use tokio::runtime::Runtime;
+
+use crate::quorate;
+
+fn locate(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/jobs").join(name)
+}
+
+fn read(name: &str) -> String {
+    std::fs::read_to_string(locate(name)).unwrap()
+}
+
+/// An aggregator that only says whether it can seal, and passes each request on.
+struct Recorder {
+    url: String,
+    requests: Receiver<String>,
+}
+
+impl Recorder {
+    fn start(runtime: &Runtime, authorities: u8) -> Self {
+        let (sender, requests) = channel();
+        let features = Json(json!({ "sealed_trees": authorities > 1 }));
+        let record = move |request: String| async move {
+            sender.send(request).unwrap();
+            Json(json!({ "job": "0".repeat(64) }))
+        };
+        let routes = Router::new().route("/v1/aggregator", get(features));
+        let routes = routes.route("/v1/jobs", post(record));
+        let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        runtime.spawn(axum::serve(listener, routes).into_future());
+        Self { url, requests }
+    }
+
+    /// Returns what `quorate job create` sends, or `None` if it rejects the job.
+    fn create<'a>(&self, arguments: impl IntoIterator<Item = &'a str>) -> Option<String> {
+        let mut command = quorate();
+        command.args(["job", "--aggregator", &self.url, "create"]).args(arguments);
+        let done = command.current_dir(locate("")).output().unwrap();
+        let request = self.requests.try_recv().ok();
+        let expected = i32::from(request.is_none());
+        assert_eq!(done.status.code(), Some(expected), "{}", text(&done.stderr));
+        request
+    }
+}
+
+/// Returns the hash of the manifest that an aggregator makes of a request, or the code of its
+/// error.
+fn hash_manifest(request: &str, authorities: u8) -> String {
+    let name = |text: &str| Name::new(text).unwrap();
+    let key = |number: u8| {
+        AuthorityKey::of(&name(&format!("a{number}")), 0, &Identity::from_bytes(&[number; 64]))
+    };
+    let keys = || (1..=authorities).map(key).collect();
+    let (verify, salt) = (Identity::from_bytes(&[9; 64]).verify_key(), [7; 16]);
+    let manifest = from_json::<JobFile>(request.as_bytes())
+        .and_then(|job| job.into_manifest(name("t"), verify, keys(), salt));
+    let resolved = from_json::<JobDraft>(request.as_bytes())
+        .and_then(|draft| draft.resolve(Services { can_seal: authorities > 1 }))
+        .and_then(|job| job.into_manifest(name("t"), verify, keys(), salt));
+    assert_eq!(resolved, manifest, "{request}");
+    manifest.map_or_else(|rejection| rejection.code.to_string(), |job| job.hash().to_string())
+}
+
+/// Returns the name and the text of each frozen job file, in both formats.
+fn list_files() -> Vec<(String, String)> {
+    let mut files = Vec::new();
+    for entry in locate("files").read_dir().unwrap() {
+        let name = format!("files/{}", entry.unwrap().file_name().display());
+        let keys = read(&name).replace("format = 2\n", "");
+        files.push((format!("{name}, format 2"), format!("format = 2\n{keys}")));
+        files.push((name, keys));
+    }
+    files.sort();
+    files
+}
+
+/// Returns a line for each job: entrance, job, authorities, manifest, and the command's request.
+fn record() -> Vec<String> {
+    let (runtime, folder) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
+    let (file, mut lines) = (folder.path().join("job.toml"), Vec::new());
+    for authorities in [1, 2] {
+        let aggregator = Recorder::start(&runtime, authorities);
+        let mut add = |entrance: &str, job: &str, request: Option<String>| {
+            let manifest = request.as_deref().map(|request| hash_manifest(request, authorities));
+            let manifest = manifest.unwrap_or_else(|| "rejected".to_owned());
+            // The other requests stand in their own files.
+            let request = request.filter(|_| entrance == "command").unwrap_or_else(|| "-".into());
+            lines.push(format!("{entrance}\t{job}\t{authorities}\t{manifest}\t{request}"));
+        };
+        for (name, keys) in list_files() {
+            std::fs::write(&file, &keys).unwrap();
+            add("command", &name, aggregator.create(file.to_str()));
+            add("http", &name, Some(toml::from_str::<Value>(&keys).unwrap().to_string()));
+        }
+        for flags in read("flags.txt").lines() {
+            add("command", flags, aggregator.create(flags.split(' ')));
+        }
+        for line in read("python.tsv").lines() {
+            let [job, count, request] = line.split('\t').collect::<Vec<_>>()[..] else {
+                panic!("{line}");
+            };
+            if count == authorities.to_string() {
+                add("python", job, (request != "rejected").then(|| request.to_owned()));
+            }
+        }
+    }
+    lines
+}
+
+#[test]
+fn every_entrance_yields_the_recorded_requests_and_manifests() {
+    let found = record();
+    if std::env::var_os("QUORATE_BLESS").is_some() {
+        std::fs::write(locate("recorded.tsv"), found.join("\n") + "\n").unwrap();
+    }
+    let recorded = read("recorded.tsv");
+    assert_eq!(found.len(), recorded.lines().count());
+    let changed = found.iter().zip(recorded.lines()).filter(|(found, recorded)| found != recorded);
+    let changed: Vec<_> =
+        changed.map(|(found, recorded)| format!("- {recorded}\n+ {found}")).collect();
+    assert!(changed.is_empty(), "{}", changed.join("\n"));
+}
