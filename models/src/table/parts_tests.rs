@@ -2,6 +2,7 @@
 
 use std::io::Write as _;
 
+use super::column::MAX_CELL;
 use super::*;
 
 fn lines(table: &Table) -> Vec<String> {
