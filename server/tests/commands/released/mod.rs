@@ -10,8 +10,12 @@
 //! ```text
 //! QUORATE_FLEET_BY=path/to/quorate QUORATE_FLEET_FORMAT=3 cargo test --workspace --test commands -- --ignored released::make
 //! ```
+//!
+//! The modules `history` and `external` have the records that such a fleet does not write.
 
+mod external;
 mod fleet;
+mod history;
 
 use std::fmt::Display;
 use std::path::Path;
@@ -22,11 +26,13 @@ use anyhow::{Context as _, Result, ensure};
 use fleet::{FleetJob, ReleasedFleet};
 use quorate_tests::testbed::wait_until;
 
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
+
 /// The fleets listen on the same ports.
 static PORTS: Mutex<()> = Mutex::new(());
 
 fn fixture(format: impl Display) -> String {
-    format!("{}/tests/released/format-{format}.tar.gz", env!("CARGO_MANIFEST_DIR"))
+    format!("{FIXTURES}/format-{format}.tar.gz")
 }
 
 fn tar(arguments: &[&str], folder: &Path) -> Result<()> {
