@@ -12,7 +12,7 @@ WHEELS=$TARGET/wheels/$PROFILE
 TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 TORCH_VERSION=2.10
-RELEASED=641469f9
+RELEASED=0500cb59
 # Without stored bytecode every process compiles its imports again, and on a busy machine Ray gives up waiting for its agent.
 unset PYTHONDONTWRITEBYTECODE
 
@@ -53,14 +53,14 @@ fi
 
 "$TOOLS/bin/pip" install --quiet --disable-pip-version-check --force-reinstall --no-deps "$WHEEL"
 cd "$SOURCE"
-"$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/docs/examples/*.py
-"$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/docs/examples/*.py
+"$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released}/*.py
+"$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released}/*.py
 "$TOOLS/bin/mypy" python/quorate_client build_backend.py "$HERE"/docs/examples/*.py
 "$TOOLS/bin/python" "$HERE/docs/examples/pad_round.py"
 cd "$FRESH"
 "$TOOLS/bin/python" -m mypy.stubtest quorate_client._core
 run_tests() {
-	PYTHONPATH=$HERE/tests/released "$TOOLS/bin/python" -m pytest -q -p no:cacheprovider -p exact_trees "$@"
+	"$TOOLS/bin/python" -m pytest -q -p no:cacheprovider "$@"
 }
 
 # PyTorch has an environment of its own. conda-forge's build is 200 MB, while PyPI's brings gigabytes of CUDA libraries.
@@ -95,17 +95,13 @@ wait $beside || failed=$?
 cat "$FRESH/beside.log"
 [ $failed = 0 ] || exit $failed
 
-# The tests of the last release, unedited, beside its data and its manual. An unchanged file has just passed, unless it reads
-# the manual or a helper has changed.
+# The tests of the last release, unedited, beside its data and its manual.
 git -C "$HERE" archive $RELEASED client-sdk/python data docs README.md | tar -x -C "$FRESH"
-# One example expects numeric labels back as text.
-sed -i 's/table\["fraud"\].astype(str)/table["fraud"]/' "$FRESH/docs/python.md"
 cd "$FRESH/client-sdk/python"
-options=()
-if diff -rq -x 'test_*.py' -x __pycache__ -x requirements.txt tests "$SOURCE/tests"; then
-	for file in tests/test_*.py; do
-		if cmp -s "$file" "$SOURCE/$file" && ! grep -q '"docs"' "$file"; then options+=("--ignore=$file"); fi
-	done
-fi
+options=(-p changed_only)
 while read -r test _; do options+=("--deselect=$test"); done < <(grep -v '^#' "$HERE/tests/released/python.txt")
-run_tests tests "${options[@]}"
+export PYTHONPATH=$HERE/tests/released
+run_tests tests --ignore tests/test_torch.py "${options[@]}"
+if test -e "$TORCH/installed-$TORCH_VERSION"; then
+	"$TORCH/bin/python" -m pytest -q -p no:cacheprovider tests/test_torch.py "${options[@]}"
+fi

@@ -41,7 +41,7 @@ def test_banks_are_as_good_as_xgboost_on_all_rows(name, target, tmp_path):
     train, test = rows.iloc[:9000], rows.iloc[9000:]
     schema = quorate.Schema.infer(train, target)
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=40, depth=4))
+        job = q.create(quorate.Boost(schema, parties=3, trees=40, depth=4, sealed=False))
 
         def bank(party):
             own = train.iloc[party.index :: 3]

@@ -80,7 +80,9 @@ def test_alerts_are_chosen_by_precision_number_or_share(rows):
     train, new = rows.iloc[:6000].drop(columns="month"), rows.iloc[6000:]
     schema = quorate.Schema.infer(train, "default")
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=20, depth=3, held_out=0.4))
+        job = q.create(
+            quorate.Boost(schema, parties=3, trees=20, depth=3, held_out=0.4, sealed=False)
+        )
         model = q.run(lambda party: party.open(job).fit(train.iloc[party.index :: 3]))[0]
         truth = new["default"].to_numpy() == 1
         for precision in (0.4, 0.5, 0.6):
@@ -115,7 +117,9 @@ def test_an_audit_tells_what_attacks_find_and_a_fair_model_is_fairer(rows):
     schema = quorate.Schema.infer(train, "default")
     own = {index: train.iloc[index::3] for index in range(3)}
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=10, depth=3, held_out=0.3))
+        job = q.create(
+            quorate.Boost(schema, parties=3, trees=10, depth=3, held_out=0.3, sealed=False)
+        )
         model = q.run(lambda party: party.open(job).fit(own[party.index]))[0]
         job = q.create(quorate.Audit(model, parties=3))
         found = q.run(lambda party: party.open(job).audit(own[party.index]))[0]
@@ -155,7 +159,7 @@ def test_two_models_with_other_columns_are_compared_on_the_same_rows(rows, tmp_p
         models = []
         for table in (few, train):
             schema = quorate.Schema.infer(table, "default")
-            job = q.create(quorate.Boost(schema, parties=3, trees=10, depth=3))
+            job = q.create(quorate.Boost(schema, parties=3, trees=10, depth=3, sealed=False))
             fit = q.run(
                 lambda bank, job=job, own=table: bank.open(job).fit(own.iloc[bank.index :: 3])
             )

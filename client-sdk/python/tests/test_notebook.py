@@ -123,7 +123,7 @@ def test_a_training_continues_and_explains_its_scores(table):
             job = q.create(spec)
             return q.run(lambda party: party.open(job).fit(table.iloc[party.index :: 3]))[0]
 
-        first = fit(quorate.Boost(schema, trees=2, depth=2, parties=3))
+        first = fit(quorate.Boost(schema, trees=2, depth=2, parties=3, sealed=False))
         second = fit(quorate.Continue(first, rounds=3, parties=3))
     assert second.to_xgboost().num_boosted_rounds() == 5
     assert second.document["origin"]["model"]["job"] == first.document["job"]
