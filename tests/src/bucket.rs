@@ -1,6 +1,7 @@
 //! An S3 server in this process.
 
 use std::net::{SocketAddr, TcpListener};
+use std::path::PathBuf;
 use std::thread::JoinHandle;
 
 use hyper_util::rt::{TokioExecutor, TokioIo};
@@ -60,6 +61,12 @@ impl Bucket {
         ]
     }
 
+    /// Returns the folder whose files are its objects.
+    #[must_use]
+    pub fn folder(&self) -> PathBuf {
+        self.folder.path().join(NAME)
+    }
+
     /// How many objects lie in it.
     ///
     /// # Panics
@@ -70,7 +77,7 @@ impl Bucket {
             let entries = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
             entries.map(|path| if path.is_dir() { files(&path) } else { 1 }).sum()
         }
-        files(&self.folder.path().join(NAME))
+        files(&self.folder())
     }
 
     /// Ends it as a failure would: what it was doing stays undone.

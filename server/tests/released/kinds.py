@@ -18,18 +18,7 @@ EXEMPT = {
         "table-agreed",
         "table-rows",
     ],
-    "marks a step that is under way, and is deleted at its end": ["copying", "garbage"],
     "needs a key of more than a megabyte, whose bytes it only repeats": ["released-key-chunk"],
-    "needs aggregators that share a database and a bucket": [
-        "bucket-marker",
-        "commit-mark",
-        "letter-over",
-        "log-unlogged",
-        "lost-commit-mark",
-        "operator-token",
-        "revocation-notice",
-        "seekers",
-    ],
 }
 
 CONSTANT = re.compile(r'((?:///.*\n)*)(pub)?.*const (\w+): &str = "([a-z-]+)";')

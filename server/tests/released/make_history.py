@@ -1,7 +1,8 @@
-"""Writes the fixture `history.tar.gz` or `postgres.tar.gz` with the program of a release.
+"""Writes the fixture `MODE.tar.gz` with the program of a release.
 
     python3 make_history.py path/to/quorate history
     python3 make_history.py path/to/quorate postgres EMPTY_DATABASE_URL
+    python3 make_history.py path/to/quorate replicas EMPTY_DATABASE_URL   # needs rclone
 
 Each is a deployment with a past. Its `jobs.json` has the ids of the jobs by their titles, and the
 folder `expected` has results as the release itself printed them. The script must catch processes in
@@ -58,6 +59,8 @@ queries = {{ total = 100, per_window = 50, window_ms = 3600000, per_account = 10
 # Nobody listens at the issuer's address. The aggregator records it all the same.
 LOGIN = "--oidc-issuer http://127.0.0.1:1 --oidc-client quorate --oidc-role creator=modellers"
 CONSENT = "--seen-alone --max-epsilon 100"
+# Only a vector of more than a megabyte becomes a file, or an object in the bucket.
+LONG_DIM = 270_000
 
 
 def write_columns(names: Iterable[str]) -> str:
@@ -138,7 +141,8 @@ class Deployment:
             self.running[name] = subprocess.Popen(line, stdout=log, stderr=log)
 
     def serve(self, name: str, more: str = "", store: str | None = None) -> None:
-        role = name if name == "aggregator" else f"authority --name {name} --any-data-set"
+        is_authority = name in self.authorities
+        role = f"authority --name {name} --any-data-set" if is_authority else "aggregator"
         self.start(
             name, f"{role} {self.store(store or name)} --listen {self.addresses[name]} {more}"
         )
@@ -402,6 +406,22 @@ def make_history(program: str) -> Deployment:
     return fleet
 
 
+def dump_database(database: str, *flags: str) -> str:
+    dump = ["pg_dump", "--inserts", "--no-owner", "--no-privileges", *flags, database]
+    lines = subprocess.check_output(dump, text=True).splitlines(keepends=True)
+    # Older versions of psql lack the commands that newer dumps start and end with.
+    return "".join(line for line in lines if not line.startswith("\\"))
+
+
+def run_sql(database: str, script: str) -> str:
+    psql = ["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-d", database]
+    return subprocess.check_output(psql, input=script, text=True)
+
+
+def wait_for_record(database: str, kind: str) -> None:
+    wait_until(kind, lambda: kind in run_sql(database, "SELECT kind FROM records").split())
+
+
 def begin_payments(fleet: Deployment, title: str, parties: dict[str, str]) -> None:
     fleet.create(title, PAYMENTS.replace("BANKS", json.dumps(list(parties)[1:])))
     for name, data in parties.items():
@@ -446,10 +466,99 @@ def make_postgres(program: str, database: str) -> Deployment:
         fleet.kill(*parties)
         begin_payments(fleet, "closing-payments", parties)
         fleet.pause_at("aggregator", "payments-close")
-    dump = ["pg_dump", "--inserts", "--no-owner", "--no-privileges", database]
-    lines = subprocess.check_output(dump, text=True).splitlines(keepends=True)
-    # Older versions of psql lack the commands that newer dumps start and end with.
-    Path("auth-1.sql").write_text("".join(line for line in lines if not line.startswith("\\")))
+    Path("auth-1.sql").write_text(dump_database(database))
+    return fleet
+
+
+def serve_bucket(fleet: Deployment) -> None:
+    """Serves the files in `s3/vectors` as a bucket, and points all later commands to it."""
+    address = "127.0.0.1:24743"
+    os.environ["AWS_ENDPOINT_URL"] = f"http://{address}"
+    os.environ["AWS_ACCESS_KEY_ID"] = os.environ["AWS_SECRET_ACCESS_KEY"] = "quorate"
+    os.environ["AWS_REGION"] = "eu-central-1"
+    line = f"rclone serve s3 s3 --addr {address} --auth-key quorate,quorate"
+    with open("s3.log", "w") as log:
+        fleet.running["s3"] = subprocess.Popen(line.split(), stdout=log, stderr=log)
+    wait_until("the bucket", lambda: "Starting s3 server" in Path("s3.log").read_text())
+
+
+def move_aggregator(fleet: Deployment, database: str) -> None:
+    """Copies the aggregator's store at the second attempt, and keeps what the first one left."""
+    fleet.stop("aggregator")
+    fleet.flags["aggregator"] = f"--database {database} --vectors s3://vectors"
+    copy = f"store copy {fleet.store('aggregator')}"
+    # A file in the place of the markers' folder fails the copy after its first commit.
+    obstacle = Path("s3/vectors/stores")
+    obstacle.parent.mkdir(parents=True)
+    obstacle.touch()
+    serve_bucket(fleet)
+    fleet.start("copy", copy)
+    assert fleet.running.pop("copy").wait(PATIENCE) != 0
+    # The server caches its listings.
+    fleet.kill("s3")
+    obstacle.unlink()
+    serve_bucket(fleet)
+    Path("half-copied.sql").write_text(dump_database(database))
+    shutil.copytree("aggregator", "half-copied")
+    fleet.run(copy)
+    shutil.rmtree("aggregator")
+
+
+def lose_commit(fleet: Deployment, database: str) -> None:
+    """Restores a dump that lacks a commit which the aggregator's folder remembers."""
+    fleet.serve("aggregator")
+    older = dump_database(database, "--clean")
+    fleet.run("token create lost --role observer --store aggregator")
+    fleet.stop("aggregator")
+    run_sql(database, older)
+    fleet.serve("aggregator")
+    fleet.run("token keep --all --store aggregator")
+
+
+def leave_garbage(fleet: Deployment) -> None:
+    """Runs a long sum, and kills bank-3 during the erasure of its input."""
+    for party in range(3):
+        # Zeros keep the fixture small.
+        Path(f"long-{party}.csv").write_text(f"{party + 1},{'0,' * (LONG_DIM - 2)}-7\n")
+    fleet.create("long", f"{GENERAL}[sum]\ndim = {LONG_DIM}\nmax_abs = 1000\n")
+    fleet.begin("long", BANKS, "long", "--data-set long")
+    fleet.pause_at("bank-3", "garbage")
+    fleet.kill("bank-3")
+    fleet.end("bank-1", "bank-2")
+    fleet.expect_result("long")
+
+
+def make_replicas(program: str, database: str) -> Deployment:
+    """Moves the aggregator to PostgreSQL and a bucket, where two replicas serve sums."""
+    fleet = Deployment(program, 24740, ["auth-1"])
+    with fleet:
+        fleet.serve("auth-1")
+        fleet.connect_aggregator()
+        fleet.add_analyst()
+        fleet.enrol(*BANKS, "former")
+        move_aggregator(fleet, database)
+        lose_commit(fleet, database)
+        fleet.addresses["replica"] = "127.0.0.1:24742"
+        fleet.flags["replica"] = fleet.flags["aggregator"]
+        fleet.serve("replica", f"--public-url http://{fleet.addresses['aggregator']}")
+
+        fleet.create("paused-sum", f"{GENERAL}{THRESHOLD}{SUM}rounds = 4\n")
+        fleet.start(
+            "former", "party --store former --data vectors-0.csv --auto-join --allow-job sum"
+        )
+        wait_for_record(database, "seekers")
+        fleet.kill("former")
+        fleet.run("party remove former --store auth-1")
+        fleet.create("cancelled", PAYMENTS.replace("BANKS", json.dumps(BANKS)))
+        fleet.run(f"job cancel {fleet.jobs['cancelled']} --store aggregator")
+        wait_for_record(database, "letter-over")
+
+        leave_garbage(fleet)
+        fleet.begin("paused-sum", BANKS, "vectors")
+        kill_after_submission(fleet, "paused-sum", 1)
+    Path("aggregator.sql").write_text(dump_database(database))
+    for table in [*Path().glob("rows-*.csv"), *Path().glob("columns-*.csv")]:
+        table.unlink()
     return fleet
 
 
@@ -463,7 +572,7 @@ def pack(fixture: Path) -> None:
 
 
 def main(program: str, name: str, *database: str) -> None:
-    make = {"history": make_history, "postgres": make_postgres}[name]
+    make = {"history": make_history, "postgres": make_postgres, "replicas": make_replicas}[name]
     program = os.path.abspath(program)
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
         fleet = make(program, *database)
