@@ -233,7 +233,8 @@ fn until(what: &str, mut is_done: impl FnMut() -> Result<bool>) -> Result<()> {
 fn get(url: &str) -> Result<Value> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let client = reqwest::Client::builder().no_proxy().build()?;
+        // Tests poll with this, and reading the system's certificates costs more than the request.
+        let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build()?;
         let answer = client.get(url).send().await?.error_for_status()?.text().await?;
         Ok(serde_json::from_str(&answer).unwrap_or(Value::Null))
     })
