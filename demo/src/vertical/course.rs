@@ -88,7 +88,7 @@ impl Batches {
         match audit_event.predicate.as_str() {
             "job.approved" => self.approved_at = audit_event.at_ms,
             "rows.aligned" => {
-                self.common = fields.count.and_then(|rows| rows.try_into().ok());
+                self.common = fields.count;
                 self.align_ms = audit_event.at_ms.saturating_sub(self.approved_at);
             }
             "batch.burned" => self.burned += 1,
