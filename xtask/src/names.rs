@@ -8,13 +8,16 @@ use anyhow::{Context as _, Result};
 /// The file with the list of all workloads.
 const LIST: &str = "protocols/src/workload/list.rs";
 
-/// Places that may name a workload of secure sums: the workloads' own code, job files, and released paths.
-const WORKLOAD_CODE: [&str; 6] = [
+/// Places that may name a workload of secure sums: the workloads' own code, job files, and
+/// released paths and bytes.
+const WORKLOAD_CODE: [&str; 8] = [
     "protocols/src/workload/",
     "protocols/src/model.rs",
     "models/src/learn/",
     "models/src/job/",
     "models/src/values.rs",
+    "protocols/src/legacy/",
+    "models/src/legacy/",
     "client-sdk/src/api.rs",
 ];
 

@@ -20,7 +20,7 @@ use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::policy::Charge;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{WORKLOAD_TABLES, Workload};
+use quorate_protocols::workload::WORKLOAD_TABLES;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::service;
@@ -272,10 +272,9 @@ async fn create_job(
         draft.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
     let is_current = draft.has_current_format();
     let job = draft.resolve(Services { can_seal })?;
-    if let (Some(_), None, Workload::Boost(trees)) =
-        (&args.train, args.settings.training.max_rows, job.workload())
-    {
-        from_schema::note_row_limit(trees.max_rows, job.max_parties(), tell);
+    let has_default_limit = args.train.is_some() && args.settings.training.max_rows.is_none();
+    if has_default_limit && job.workload().has_boosted_trees() {
+        from_schema::note_row_limit(job.workload().max_table_rows(), job.max_parties(), tell);
     }
     let exact_note = job.warn_of_exact_trees();
     let created = post(client, job, earlier.as_ref(), is_current, tell).await?;
