@@ -478,7 +478,10 @@ impl CsvTrainer {
             let mut examined = self.examine(&table, job, is_lost)?;
             remarks.extend(examined.iter_mut().flat_map(|table| std::mem::take(&mut table.notes)));
             let is_empty = examined.as_ref().map_or(is_lost, ExaminedTable::is_empty);
-            let kind = if why.is_some() { RemarkKind::ValuesLost } else { RemarkKind::Other };
+            // With noise all rows count, so a feature beyond the owner's limit is only a warning.
+            let is_fault =
+                is_lost || why.is_some() && refuse_lost(&self.losses, self.most_lost).is_ok();
+            let kind = if is_fault { RemarkKind::ValuesLost } else { RemarkKind::Other };
             let lost = match why {
                 Some(why) if is_empty => Some(format!("{NONE_COUNTS}. {why}")),
                 Some(why) if has_noise => Some(format!("{ALL_COUNT}. {why}")),

@@ -335,15 +335,20 @@ async fn no_row_decides_whether_a_party_joins_a_job_with_noise() {
 
 #[test]
 fn every_cause_of_lost_rows_has_the_same_kind() {
-    let job = exact(workload([amount()]));
+    let jobs = [exact(workload([amount()])), noised(workload([amount()]))];
     let clipped = "amount,late\n5000,no\n1,yes\n2,no\n3,no\n";
     let unknown = "amount,late\n1,True\n2,False\n3,no\n";
-    for (file, most_lost, is_lost) in
-        [(clipped, 1.0, false), (clipped, 0.1, true), (unknown, 1.0, true), (unknown, 0.5, true)]
-    {
-        let mut trainer = CsvTrainer::of(Name::new("p").unwrap(), text(file)).losing(most_lost);
-        trainer.check(&job).unwrap();
-        let found = trainer.remarks().iter().any(|remark| remark.kind == RemarkKind::ValuesLost);
-        assert_eq!(found, is_lost, "{most_lost}: {file}");
+    for (file, most_lost, expected) in [
+        (clipped, 1.0, [false, false]),
+        (clipped, 0.1, [true, false]),
+        (unknown, 1.0, [true, true]),
+        (unknown, 0.5, [true, true]),
+    ] {
+        let is_lost = |job| {
+            let mut trainer = CsvTrainer::of(Name::new("p").unwrap(), text(file)).losing(most_lost);
+            trainer.check(job).unwrap();
+            trainer.remarks().iter().any(|remark| remark.kind == RemarkKind::ValuesLost)
+        };
+        assert_eq!(jobs.each_ref().map(is_lost), expected, "{most_lost}: {file}");
     }
 }

@@ -236,8 +236,9 @@ struct Participation {
     cosigned: String,
     /// Dry run: the party reads the data as the job would and reports what does not fit, but does
     /// not take part. With --job-title, it fails if the rows are those of another data set, and
-    /// exits with status 3 if a column is mostly unusable, or if, by --schema, rows repeat, the
-    /// newest labels seem late, or a column is empty before the first --model.
+    /// exits with status 3 if a column is mostly unusable or leaves no row that counts, or if, by
+    /// --schema, rows repeat, the newest labels seem late, or a column is empty before the first
+    /// --model.
     #[arg(long, requires = "job")]
     check: bool,
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless
