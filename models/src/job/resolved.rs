@@ -247,7 +247,11 @@ fn held_out_permille(keys: &GeneralKeys, workload: &Workload) -> Result<Option<u
     let cure = match workload.held_out_fault() {
         Some(cure) => cure,
         None if keys.privacy.is_some() => "remove it or [privacy]",
-        None if !(0.01..=0.5).contains(&share) => "choose a share from 0.01 to 0.5",
+        None if !(0.01..=0.5).contains(&share) => {
+            return Err(reject(format!(
+                "validation_fraction is {share}; choose one from 0.01 to 0.5"
+            )));
+        }
         None => {
             #[expect(
                 clippy::cast_possible_truncation,
@@ -258,7 +262,7 @@ fn held_out_permille(keys: &GeneralKeys, workload: &Workload) -> Result<Option<u
         }
     };
     let why = "validation_fraction requires averaged weights or boosted trees, without noise";
-    Err(Rejection::new(Code::BadManifest, format!("{why}; {cure}")))
+    Err(reject(format!("{why}; {cure}")))
 }
 
 /// Seconds, with fractions, as whole milliseconds; the manifest's own check bounds them.

@@ -84,29 +84,45 @@ impl TrainingFlags {
     /// If such a flag is given, but the job trains no new boosted trees.
     pub(in crate::commands) fn set_tree_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
         let needs_trees = |flag: &str| {
-            let flag = flag.replace('_', "-");
-            format!("--{flag} requires new boosted trees; use --train with --model boost")
+            format!("--{flag} requires a new training with --model boost; remove the flag")
         };
         if self.exact {
             draft.sealed = Some(false);
         }
         macro_rules! set {
-            ($($flag:ident => $field:ident),*) => {$(
-                if let Some(value) = self.$flag {
-                    draft.trees_mut().with_context(|| needs_trees(stringify!($flag)))?.$field = Some(value);
+            ($($field:ident => $key:ident as $flag:literal),*) => {$(
+                if let Some(value) = self.$field {
+                    draft.trees_mut().with_context(|| needs_trees($flag))?.$key = Some(value);
                 }
             )*};
         }
-        set!(patience => patience, depth => depth, learning_rate => learning_rate, l2 => l2);
-        set!(gamma => gamma, subsample => row_share, colsample => column_share);
+        set!(patience => patience as "early-stopping", depth => depth as "depth");
+        set!(learning_rate => learning_rate as "learning-rate", l2 => l2 as "l2");
+        set!(gamma => gamma as "gamma", subsample => row_share as "subsample");
+        set!(colsample => column_share as "colsample");
         if !self.monotone.is_empty() {
             draft.trees_mut().with_context(|| needs_trees("monotone"))?;
             draft.monotone.get_or_insert_default().extend(self.monotone.iter().cloned());
         }
         if self.validation_date.is_some() {
-            draft.trees_mut().with_context(|| needs_trees("validation_date"))?;
+            draft.trees_mut().with_context(|| needs_trees("validation-date"))?;
             draft.validation_date.clone_from(&self.validation_date);
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_client::api::{JobSpec, SumTable};
+
+    use super::*;
+
+    #[test]
+    fn a_flag_of_trees_in_another_job_is_named_as_users_write_it() {
+        let sum = JobSpec::of_sum("t", 3, SumTable { dim: 1, rounds: 1, max_abs: 1 });
+        let flags = TrainingFlags { patience: Some(5), ..TrainingFlags::default() };
+        let why = "--early-stopping requires a new training with --model boost; remove the flag";
+        assert_eq!(flags.set_tree_keys(&mut sum.into()).unwrap_err().to_string(), why);
     }
 }
