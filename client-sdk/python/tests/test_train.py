@@ -36,3 +36,10 @@ def test_frames_and_files_give_the_usual_model(tmp_path, capsys):
 def test_an_error_names_the_frame():
     with pytest.raises(quorate.Error, match=r'^bank-2\.csv: no column "fraud"'):
         quorate.train([table(0), table(1).drop(columns="fraud"), table(2)], "fraud")
+
+
+def test_false_can_be_the_positive_class():
+    amounts = np.arange(300) * 37 % 101
+    rows = {"amount": amounts + 0.25, "honest": amounts < 70}
+    model = quorate.train(rows, "honest", positive=False, rounds=1, validation_fraction=0.2)
+    assert model.classes == ["true", "false"]

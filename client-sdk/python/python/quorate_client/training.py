@@ -72,6 +72,9 @@ def _spell_flags(flags: Mapping[str, Any]) -> Iterator[str]:
         flag = f"--{name.replace('_', '-')}"
         if isinstance(value, Mapping):
             yield from (f"{flag}={key}={one}" for key, one in value.items())
+        elif name == "positive" and value is not None:
+            # A boolean is a class here, and no switch.
+            yield f"{flag}={value}"
         elif value is True:
             yield flag
         elif value is not None and value is not False:
