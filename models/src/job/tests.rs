@@ -418,3 +418,24 @@ fn a_program_reads_newer_keys_of_a_job_file_into_a_released_type() {
         "{wrong}"
     );
 }
+
+#[test]
+fn a_program_can_complete_a_job_that_has_no_workload() {
+    let read =
+        |keys: &str| toml::from_str::<JobSpec>(&format!("title = 't'\nmax_parties = 3\n{keys}"));
+    for keys in ["", "format = 2", "next = 'of a later version'"] {
+        assert_eq!(read(keys).unwrap().max_parties, 3, "{keys}");
+    }
+    assert_eq!(read("prove_bound = true").ok(), read("").unwrap().with_proved_bound().ok());
+    // The job would silently lose these keys.
+    for keys in ["sealed = true", "format = 3", "match_names = true"] {
+        assert!(read(keys).is_err(), "{keys}");
+    }
+}
+
+#[test]
+fn every_example_has_the_current_format() {
+    for (name, text) in job_examples() {
+        assert_eq!(JobFile::read(text).unwrap().newer.format, Some(2), "{name}");
+    }
+}
