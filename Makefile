@@ -79,7 +79,7 @@ setup-dev:
 # The second opinion runs outside the binary and shares no code with it: a script trains pooled logistic regression on
 # the same fold, and check_demo.py compares.
 demo: setup
-	@echo "Compiling the services: up to ten minutes on two cores the first time, seconds after that."
+	@echo "Compiling the services: about six minutes on two cores the first time, seconds after that."
 	@echo "Then five banks train a model together, and a script checks it: half a minute."
 	$(CARGO) build $(LEAN)
 	$(BUILT)/quorate demo --check $(DEMO_ARGS)
@@ -102,7 +102,7 @@ lint: setup-lint
 	$(CARGO) check --locked -p quorate-authority
 
 test: setup
-	@echo "Compiling and running the tests: about 35 minutes on two cores the first time."
+	@echo "Compiling and running the tests: about 21 minutes on two cores the first time, after make demo."
 	@$(STEP) "tests in Rust" $(TEST) -- $(SECOND_TIER:%=--skip %)
 	@$(STEP) --report
 
