@@ -125,85 +125,91 @@ fn assert_includes(actual: &Value, expected: &Value, place: &str) {
 }
 
 #[test]
-fn finished_jobs_keep_their_results_at_the_aggregator_and_at_the_parties() {
-    let world = StoredDeployment::start();
-    world.accept_copy();
-    for title in ["noised", "sealed", "continued", "converged", "erased", "erasable"] {
-        world.assert_as_released(title, &world.fetch_result(title));
-        world.assert_as_released(&format!("{title}-status"), &world.fetch_status(title));
-    }
-    for (title, party, data) in [
-        ("sealed", "bank-1", "rows-0.csv"),
-        ("continued", "bank-1", "rows-0.csv"),
-        ("converged", "bank-2", "rows-1.csv"),
-        // This copy of bank-3 took the signed model, because the sums were erased.
-        ("erased", "late", "wide-2.csv --data-set wide"),
-        // The sums of this job wait for bank-3, which lacks the last result.
-        ("erasable", "bank-3", "wide-2.csv --data-set wide"),
-    ] {
-        world.testbed.run(&format!("{} --model {title}.out", world.join(title, party, data)));
-        let model = world.read(&format!("{title}.out"));
-        let expected = world.read(&format!("expected/{title}.json"));
-        for key in ["model_hash", "state", "held_out", "history", "origin"] {
-            assert_includes(&model[key], &expected[key], &format!("{title}.{key}"));
-        }
-    }
-    let lender = world.join("vertical-trees", "lender", "columns-0.csv");
-    world.testbed.run(&format!("{lender} {CONSENT} --model lender.out"));
-    world.assert_as_released("lender", &world.read("lender.out"));
-}
-
-#[test]
-fn interrupted_jobs_end_and_the_logs_still_prove_an_earlier_job() {
-    let mut world = StoredDeployment::start();
-    world.accept_copy();
-    world.finish("paused-trees", HOLDERS, "columns", CONSENT);
-    world.finish("paused-scoring", HOLDERS, "columns", CONSENT);
-    world.finish("paused-proof", BANKS, "rows", "--data-set second");
-    for (title, rounds) in [("paused-trees", 7), ("paused-scoring", 15), ("paused-proof", 1)] {
-        assert_eq!(world.fetch_status(title)["opened"], rounds, "{title}");
-    }
-    // The hash is the one that 0.5.0 arrives at.
-    let hash = "5d9e8e7477bae148411cd4066fa92cfed81c00f2e6f2c05d34a1d86e763a38de";
-    let expected = json!({ "bound_proved": true, "model_hash": hash });
-    assert_includes(&world.fetch_result("paused-proof"), &expected, "statistics");
-
-    let (testbed, job) = (&world.testbed, &world.jobs["sealed"]);
-    testbed.write("policy", &testbed.run(&format!("log policy --store bank-2 --job {job}")));
-    for store in ["aggregator", "auth-1 --with-sets", "auth-2 --with-sets"] {
-        testbed.run(&format!("log export --out logs --store {store}"));
-    }
-    let report = world.ask(&format!("verify --policy policy --job {job} --json logs"));
-    assert_eq!(report["findings"], json!([]));
-}
-
-#[test]
-fn removals_budgets_and_lost_stores_are_remembered() {
-    let world = StoredDeployment::start();
-    let testbed = &world.testbed;
-    let result = format!("job result {} --token analyst.token", world.jobs["noised"]);
-    assert!(testbed.fail(&result).contains("TOKEN_SUSPENDED"));
-    world.accept_copy();
-    world.assert_as_released("parties", &world.ask("party list --json --store auth-1"));
-    let removed = world.join("paused-proof", "former", "rows-2.csv");
-    assert!(testbed.fail(&removed).contains("CALLER_UNKNOWN"));
-    world.assert_as_released("budget", &world.ask("party budget --json --store bank-2"));
-
-    let budget = world.ask(&format!("party budget --json {}", world.name_store("restored")));
-    assert_eq!(budget["limits"], json!({ "default": 0.0 }));
-    let old_copy = "authority --name auth-2 --listen 127.0.0.1:0 --store rolled-back";
-    assert!(testbed.fail(old_copy).contains("STORE_ROLLED_BACK"));
-    // Budgets can be imported only while the accounts of a recovered store are closed.
-    testbed.write("peer.token", &testbed.run("token create peer --role observer --store auth-1"));
-    testbed.run("authority review --store recovered --as-at peer.token");
-    let import = "authority accounts --store recovered --as-at peer.token";
-    testbed.run(import);
-    testbed.fail(import);
-}
-
-#[test]
 fn every_kind_of_record_has_a_fixture() {
     let script = format!("{FIXTURES}/kinds.py");
     let done = Command::new("python3").arg(script).output().unwrap();
     assert!(done.status.success(), "{}", text(&done.stderr));
+}
+
+/// These take a minute, one after another. `make test` opens a fixture of each format.
+mod long {
+    use super::*;
+
+    #[test]
+    fn finished_jobs_keep_their_results_at_the_aggregator_and_at_the_parties() {
+        let world = StoredDeployment::start();
+        world.accept_copy();
+        for title in ["noised", "sealed", "continued", "converged", "erased", "erasable"] {
+            world.assert_as_released(title, &world.fetch_result(title));
+            world.assert_as_released(&format!("{title}-status"), &world.fetch_status(title));
+        }
+        for (title, party, data) in [
+            ("sealed", "bank-1", "rows-0.csv"),
+            ("continued", "bank-1", "rows-0.csv"),
+            ("converged", "bank-2", "rows-1.csv"),
+            // This copy of bank-3 took the signed model, because the sums were erased.
+            ("erased", "late", "wide-2.csv --data-set wide"),
+            // The sums of this job wait for bank-3, which lacks the last result.
+            ("erasable", "bank-3", "wide-2.csv --data-set wide"),
+        ] {
+            world.testbed.run(&format!("{} --model {title}.out", world.join(title, party, data)));
+            let model = world.read(&format!("{title}.out"));
+            let expected = world.read(&format!("expected/{title}.json"));
+            for key in ["model_hash", "state", "held_out", "history", "origin"] {
+                assert_includes(&model[key], &expected[key], &format!("{title}.{key}"));
+            }
+        }
+        let lender = world.join("vertical-trees", "lender", "columns-0.csv");
+        world.testbed.run(&format!("{lender} {CONSENT} --model lender.out"));
+        world.assert_as_released("lender", &world.read("lender.out"));
+    }
+
+    #[test]
+    fn removals_budgets_and_lost_stores_are_remembered() {
+        let world = StoredDeployment::start();
+        let testbed = &world.testbed;
+        let result = format!("job result {} --token analyst.token", world.jobs["noised"]);
+        assert!(testbed.fail(&result).contains("TOKEN_SUSPENDED"));
+        world.accept_copy();
+        world.assert_as_released("parties", &world.ask("party list --json --store auth-1"));
+        let removed = world.join("paused-proof", "former", "rows-2.csv");
+        assert!(testbed.fail(&removed).contains("CALLER_UNKNOWN"));
+        world.assert_as_released("budget", &world.ask("party budget --json --store bank-2"));
+
+        let budget = world.ask(&format!("party budget --json {}", world.name_store("restored")));
+        assert_eq!(budget["limits"], json!({ "default": 0.0 }));
+        let old_copy = "authority --name auth-2 --listen 127.0.0.1:0 --store rolled-back";
+        assert!(testbed.fail(old_copy).contains("STORE_ROLLED_BACK"));
+        // Budgets can be imported only while the accounts of a recovered store are closed.
+        testbed
+            .write("peer.token", &testbed.run("token create peer --role observer --store auth-1"));
+        testbed.run("authority review --store recovered --as-at peer.token");
+        let import = "authority accounts --store recovered --as-at peer.token";
+        testbed.run(import);
+        testbed.fail(import);
+    }
+
+    #[test]
+    fn interrupted_jobs_end_and_the_logs_still_prove_an_earlier_job() {
+        let mut world = StoredDeployment::start();
+        world.accept_copy();
+        world.finish("paused-trees", HOLDERS, "columns", CONSENT);
+        world.finish("paused-scoring", HOLDERS, "columns", CONSENT);
+        world.finish("paused-proof", BANKS, "rows", "--data-set second");
+        for (title, rounds) in [("paused-trees", 7), ("paused-scoring", 15), ("paused-proof", 1)] {
+            assert_eq!(world.fetch_status(title)["opened"], rounds, "{title}");
+        }
+        // The hash is the one that 0.5.0 arrives at.
+        let hash = "5d9e8e7477bae148411cd4066fa92cfed81c00f2e6f2c05d34a1d86e763a38de";
+        let expected = json!({ "bound_proved": true, "model_hash": hash });
+        assert_includes(&world.fetch_result("paused-proof"), &expected, "statistics");
+
+        let (testbed, job) = (&world.testbed, &world.jobs["sealed"]);
+        testbed.write("policy", &testbed.run(&format!("log policy --store bank-2 --job {job}")));
+        for store in ["aggregator", "auth-1 --with-sets", "auth-2 --with-sets"] {
+            testbed.run(&format!("log export --out logs --store {store}"));
+        }
+        let report = world.ask(&format!("verify --policy policy --job {job} --json logs"));
+        assert_eq!(report["findings"], json!([]));
+    }
 }
