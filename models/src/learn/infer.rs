@@ -9,6 +9,7 @@ use quorate_protocols::workload::{
 
 use super::LearnError;
 use super::export::find_unexported_spelling;
+use super::far_codes::pull_in_codes;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, names_groups, reason, without_identifiers};
 use super::positive::choose_positive;
@@ -608,7 +609,11 @@ impl RangeSearch<'_> {
         if let Some(why) = self.running(position, &column).filter(|_| !is_kept) {
             return Ok(Err((OmissionCause::RowKey, why.to_owned())));
         }
-        let (offset, scale_log2) = find_range(list_numbers(table, &column), self.range);
+        let mut values = list_numbers(table, &column);
+        if let Some(what) = pull_in_codes(&mut values) {
+            notes.push(Remark::of_column(RemarkKind::Other, &table.header()[position], &what));
+        }
+        let (offset, scale_log2) = find_range(values, self.range);
         let Some(first) = shown.first_missing else {
             return Ok(Ok(ColumnKind::Numeric { offset, scale_log2 }));
         };

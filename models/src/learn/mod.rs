@@ -16,6 +16,7 @@ pub mod counts;
 pub mod data;
 pub mod evaluate;
 pub mod export;
+mod far_codes;
 pub mod fit;
 pub mod held_out;
 pub mod identifiers;
