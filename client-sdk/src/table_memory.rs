@@ -11,6 +11,7 @@
 mod copies;
 mod erasure;
 mod history;
+mod trainings;
 mod warnings;
 
 use std::sync::Arc;
@@ -104,6 +105,8 @@ pub struct TableMemory {
     pub(crate) seen_alone: bool,
     /// The rows that have a label by the owner's schema file.
     pub(crate) own_selection: Option<RowSelection>,
+    /// The owner's limit on sealed trainings.
+    pub(crate) most_trainings: Option<u32>,
     /// Whether the job has counted rows before.
     pub(crate) is_resumed: bool,
     /// Absent if the authorities compare no versions in this job, or the job has its version.
@@ -128,6 +131,8 @@ pub(crate) struct ExaminedTable {
     sketches: Sketches,
     used: TableUse,
     mark: JobMark,
+    /// How often the job counts as a sealed training.
+    trainings: u64,
     /// What the owner should know.
     pub(crate) notes: Vec<Remark>,
 }
@@ -236,7 +241,7 @@ impl TableMemory {
                 needs_consent: false,
             };
             let mut used = TableUse::new(job, selection, order, is_exact);
-            let mut notes = Vec::new();
+            let (mut notes, trainings) = (Vec::new(), workload.count_sealed_trainings());
             if let Some(before) = self.check_mark(&mark).await? {
                 mark = before;
             } else if self.guard.is_some() {
@@ -247,8 +252,10 @@ impl TableMemory {
                 used.is_empty = mark.is_empty;
                 let (verdict, earlier) = self.judge(&history, &sketches, &used).await?;
                 notes = self.warn(job, &history, &earlier, &sketches, &used, verdict).await?;
+                let jobs = history.list_trainings(&earlier, &sketches, &used);
+                notes.extend(self.check_trainings(&jobs, trainings).await?);
             }
-            Ok(ExaminedTable { sketches, used, mark, notes })
+            Ok(ExaminedTable { sketches, used, mark, trainings, notes })
         })
     }
 
@@ -297,7 +304,7 @@ impl TableMemory {
     /// # Errors
     /// As [`TableMemory::examine`].
     pub(crate) fn commit(&self, table: ExaminedTable) -> anyhow::Result<()> {
-        let ExaminedTable { sketches, used, mut mark, .. } = table;
+        let ExaminedTable { sketches, used, mut mark, trainings, .. } = table;
         self.runtime.block_on(async {
             let _turn = self.turn.lock().await;
             if self.check_mark(&mark).await?.is_some() {
@@ -313,6 +320,8 @@ impl TableMemory {
                     return Err(ChangedRows::Overtaken.into());
                 }
                 let (verdict, earlier) = self.judge(&history, &sketches, &used).await?;
+                let jobs = history.list_trainings(&earlier, &sketches, &used);
+                self.check_trainings(&jobs, trainings).await?;
                 let (known, writes) = history.add(verdict, guard.next, (earlier, sketches), used);
                 let is_new = known.version > 0 && !known.is_shown();
                 let given = GivenTable { id: self.id, version: Some(known.version), is_new };

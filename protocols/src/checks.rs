@@ -41,6 +41,7 @@
 //! | `OneSearch` | R5 |
 //! | `SealedShape` | R6 |
 //! | `SealedPolicy` | R7 |
+//! | `ValueNoise` | R8 |
 //! | `SumTag` | P16 |
 //! | `JobKeyCertified` | P15 |
 //! | `HybridKey` | A16 |
@@ -180,6 +181,31 @@ impl Check {
     ];
 }
 
+/// A check that is newer than the released [`Check`], which gains no variant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[repr(u8)]
+#[doc(hidden)]
+pub enum LaterCheck {
+    /// The evaluators draw noise for every value that a search opens.
+    ValueNoise = 42,
+}
+
+impl LaterCheck {
+    /// All later checks.
+    pub const ALL: [Self; 1] = [Self::ValueNoise];
+
+    /// Switches this check off, as [`disable`] does.
+    #[cfg(feature = "mutants")]
+    pub fn disable(self) {
+        DISABLED.store(self as u8, core::sync::atomic::Ordering::SeqCst);
+    }
+
+    pub(crate) fn is_disabled(self) -> bool {
+        is_off(self as u8)
+    }
+}
+
 /// Number of the check that is off: 0 for none, [`UNSET`] before the first use.
 #[cfg(feature = "mutants")]
 static DISABLED: core::sync::atomic::AtomicU8 = core::sync::atomic::AtomicU8::new(UNSET);
@@ -192,10 +218,13 @@ fn from_environment() -> u8 {
     let Ok(name) = std::env::var("QUORATE_MUTANT") else {
         return 0;
     };
-    let named = |check: &&Check| format!("{check:?}").eq_ignore_ascii_case(&name);
-    match Check::ALL.iter().find(named) {
-        Some(check) => *check as u8,
-        None => panic!("QUORATE_MUTANT={name} is none of {:?}", Check::ALL),
+    let released = Check::ALL.map(|check| (format!("{check:?}"), check as u8));
+    let later = LaterCheck::ALL.map(|check| (format!("{check:?}"), check as u8));
+    match released.iter().chain(&later).find(|(own, _)| own.eq_ignore_ascii_case(&name)) {
+        Some((_, number)) => *number,
+        None => {
+            panic!("QUORATE_MUTANT={name} is none of {:?} and {:?}", Check::ALL, LaterCheck::ALL)
+        }
     }
 }
 
@@ -215,16 +244,20 @@ pub(crate) fn is_disabled(check: Check) -> bool {
 #[inline]
 #[must_use]
 pub fn holds(check: Check, condition: bool) -> bool {
-    #[cfg(feature = "mutants")]
-    {
-        use core::sync::atomic::Ordering::SeqCst;
-        if DISABLED.load(SeqCst) == UNSET {
-            DISABLED.store(from_environment(), SeqCst);
-        }
-        if DISABLED.load(SeqCst) == check as u8 {
-            return true;
-        }
+    is_off(check as u8) || condition
+}
+
+#[cfg(feature = "mutants")]
+fn is_off(number: u8) -> bool {
+    use core::sync::atomic::Ordering::SeqCst;
+    if DISABLED.load(SeqCst) == UNSET {
+        DISABLED.store(from_environment(), SeqCst);
     }
-    let _ = check;
-    condition
+    DISABLED.load(SeqCst) == number
+}
+
+#[cfg(not(feature = "mutants"))]
+#[inline]
+const fn is_off(_: u8) -> bool {
+    false
 }

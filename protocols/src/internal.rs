@@ -11,7 +11,9 @@ pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,
 };
-pub use crate::workload::boost::rules::{Binning, Growth, Splitting, TreeRules};
+pub use crate::workload::boost::rules::{
+    BLURRED_EDITION, Binning, Growth, LAST_EDITION, SEALED_EDITION, Splitting, TreeRules,
+};
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, are_ends, centre_range, find_ends, power_above,
     round_range,

@@ -41,6 +41,7 @@ struct ConnectionSettings {
     min_colluders: u32,
     require_privacy: bool,
     require_sealed: bool,
+    max_sealed_trainings: Option<u32>,
     require_verified: bool,
     max_epsilon: Option<f64>,
     data_set: Option<String>,
@@ -107,6 +108,7 @@ impl PyParty {
             serde_json::from_str(settings).map_err(|error| misused(py, error))?;
         let waits = WaitCanceller::default();
         let ConnectionSettings { seen_alone, require_sealed, require_verified, .. } = settings;
+        let most_trainings = settings.max_sealed_trainings;
         let connected = waits.wait(py, async {
             let mut config = settings.config(store).await?;
             if let Some(listener) = listener {
@@ -122,6 +124,7 @@ impl PyParty {
             let party = quorate_client::Party::connect(config).await?;
             party.set_seen_alone(seen_alone);
             party.require_sealed(require_sealed);
+            party.limit_sealed_trainings(most_trainings);
             party.require_verified(require_verified);
             Ok(party)
         })?;

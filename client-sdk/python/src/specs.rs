@@ -1,6 +1,7 @@
 //! Schemas, and job specifications whose defaults are the library's.
 
 use pyo3::prelude::*;
+use quorate_client::api::ServiceFeatures;
 use quorate_client::api::{JobFile, JobSpec, KeyCatalog, RENAMED_KEYS};
 use quorate_client::internal::{JobDraft, Services, to_sparse_request};
 use quorate_client::learn::audit::wanted_in_full;
@@ -146,14 +147,15 @@ pub(crate) fn written_tree_keys(text: &str) -> Option<Vec<&'static str>> {
 
 /// Applies `format` and `sealed`. Returns the request without them, and a note if the trees are exact.
 ///
-/// `written` lists the keys of `[boost]` that the author chose, if the others are defaults. `can_seal` asks the aggregator.
+/// `written` lists the keys of `[boost]` that the author chose, if the others are defaults. `read_features` asks the
+/// aggregator, and returns its answer as JSON.
 #[pyfunction]
-#[pyo3(signature = (request, written, can_seal))]
+#[pyo3(signature = (request, written, read_features))]
 pub(crate) fn settle_sealing(
     py: Python<'_>,
     request: String,
     written: Option<Vec<String>>,
-    can_seal: &Bound<'_, PyAny>,
+    read_features: &Bound<'_, PyAny>,
 ) -> PyResult<(String, Option<String>)> {
     let (Ok(mut draft), Ok(keys)) =
         (serde_json::from_str::<JobDraft>(&request), serde_json::from_str(&request))
@@ -164,7 +166,12 @@ pub(crate) fn settle_sealing(
     if let Some((trees, written)) = draft.trees_mut().zip(written) {
         trees.keep_only(&written);
     }
-    let services = Services { can_seal: draft.has_trees() && can_seal.call0()?.is_truthy()? };
+    let features = match draft.has_trees() {
+        true => serde_json::from_str(&read_features.call0()?.extract::<String>()?),
+        false => Ok(ServiceFeatures::default()),
+    };
+    let sealed_edition = features.map_err(|error| misused(py, error))?.find_sealed_edition();
+    let services = Services { sealed_edition };
     let (request, note) = to_sparse_request(keys, draft, services)
         .map_err(|rejection| of_party(py, &rejection.into()))?;
     Ok((request.to_string(), note))

@@ -4,3 +4,4 @@
 pub mod fleet;
 pub mod job;
 pub mod supervisor;
+pub mod value_noise;

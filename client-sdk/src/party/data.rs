@@ -127,6 +127,7 @@ impl Party {
         manifest: &Manifest,
         source: DataSource,
     ) -> anyhow::Result<Vec<TableFinding>> {
+        self.inner.sealing.check_vectors(manifest, &source).await?;
         source.clone().has_columns(self.name(), manifest).await?;
         self.check_scaling(manifest, &source).await?;
         self.check_roles(manifest, &source).await?;
@@ -140,6 +141,7 @@ impl Party {
         manifest: &Manifest,
         source: DataSource,
     ) -> anyhow::Result<PartyData> {
+        self.inner.sealing.check_vectors(manifest, &source).await?;
         source.clone().has_columns(self.name(), manifest).await?;
         // Nobody can tell from the time how much there is to read.
         if !reads_first(manifest) {

@@ -34,6 +34,7 @@ impl PartyCore {
             return Ok(());
         }
         refuse_identifiers(&manifest.workload)?;
+        self.sealing.check_new(manifest)?;
         self.check_starting_model(manifest).await?;
         vertical::trees::check_lone_scores(self, manifest)?;
         self.check_budget(manifest).await?;

@@ -80,6 +80,7 @@ pub use event::{Events, PartyEvent};
 pub use log_records::{read_bank_records, read_log_policy};
 pub use outcome::{Finished, SumResult};
 pub use payments::{NetworkFinished, NetworkTask, PaymentsFinished, PaymentsPart};
+pub(crate) use records::MACHINE;
 pub use rounds::{Mean, Rounds};
 pub use state::{DEFAULT_DATA_SET, Party};
 pub use vertical::VerticalFinished;

@@ -12,7 +12,7 @@ use crate::store::Batch;
 /// Kind of the empty records of jobs that ended early because their model came back, by job.
 pub(super) const CONVERGED: &str = "job-converged";
 
-pub(super) const MACHINE: &str = "party";
+pub(crate) const MACHINE: &str = "party";
 /// Leaf lists of stored vectors, by namespace and root.
 pub(super) const BULK: &str = "bulk";
 /// Accepted result records, by job and round.

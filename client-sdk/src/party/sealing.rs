@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::sealed::EXACT_VALUES_REVEAL;
+use quorate_protocols::workload::WorkloadKind;
 
 use super::records::SEALED_MODEL;
 use super::{Party, PartyCore, PartyError, PartyEvent};
@@ -20,7 +22,22 @@ impl Party {
         self.inner.sealing.is_required.store(is_required, Ordering::Relaxed);
     }
 
-    /// Sets the owner's schema file. The differencing guard judges the rows that have a label by it, and sealed jobs must keep to it
+    /// Limits the sealed trainings between two large changes of this party's table, because many trainings average the noise in
+    /// their values away. A training counts once for every 3,200 leaves.
+    ///
+    /// Beyond the limit, the party leaves a job with [`Code::BudgetSpent`]. With any limit, it also rejects new trainings of
+    /// edition 5, which have no such noise. Without a limit, the default, the party warns from the eleventh training on.
+    pub fn limit_sealed_trainings(&self, most: Option<u32>) {
+        *self.inner.sealing.most_trainings.lock().unwrap_or_else(PoisonError::into_inner) = most;
+    }
+
+    /// Lets jobs of these kinds read this party's table as vectors, although the party requires sealing.
+    #[doc(hidden)]
+    pub fn allow_vectors(&self, kinds: Vec<WorkloadKind>) {
+        *self.inner.sealing.vector_kinds.lock().unwrap_or_else(PoisonError::into_inner) = kinds;
+    }
+
+    /// Sets the owner's schema file. The differencing guard judges the rows that have a label by it, and all jobs must keep to it
     /// while this party requires sealing.
     ///
     /// # Security
@@ -43,6 +60,9 @@ impl PartyCore {
             let detail = "these trees are not sealed, so the aggregator, the job's creator and every party can rebuild the \
                 rows of a rare class, such as frauds, from the job's sums";
             self.report(&PartyEvent::DataNote { detail: detail.to_owned() });
+        } else if manifest.workload.opens_exact_values() {
+            let detail = format!("{EXACT_VALUES_REVEAL}; --max-sealed-trainings rejects such jobs");
+            self.report(&PartyEvent::DataNote { detail });
         }
     }
 

@@ -150,6 +150,7 @@ impl PartyCore {
             job,
             seen_alone: self.is_seen_alone(),
             own_selection: self.sealing.own_selection(),
+            most_trainings: self.sealing.most_trainings(),
             is_resumed,
             guard,
         }))

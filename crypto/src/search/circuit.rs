@@ -3,10 +3,12 @@
 //! Candidate `c` of node `n` has lane `c nodes + n`, so each member of a tournament's group is a run of lanes.
 
 use super::gates::{Bits, Circuit, ONE, Wire, ZERO, constant};
+use super::noise::{TERMS, VALUES};
 use super::roles::EvaluatorRole::{Aggregator, Searcher};
 use super::rule::{DROPPED_BITS, OCTAVE, SplitRule, Stage, fraction, lg, stages};
 
 /// The numbers that the evaluators put in. Both have a share of each, except for the last two, which are the aggregator's.
+/// The lots of the noise follow them, one number for each term.
 #[derive(Clone, Copy)]
 pub(super) enum Number {
     Gradient,
@@ -25,7 +27,8 @@ pub(super) enum Number {
     Rows,
     /// The largest discount less the candidate's, in [`BONUS_BITS`]. Two more bits forbid a negative D, and any other D.
     Hints,
-    IsRoot,
+    /// Whether the node is a root, whether its value is known, and the shift of gamma in [`SHIFT_BITS`].
+    NodeHints,
 }
 
 impl Number {
@@ -39,16 +42,17 @@ impl Number {
         Self::LeftGradient,
         Self::Rows,
         Self::Hints,
-        Self::IsRoot,
+        Self::NodeHints,
     ];
 
     /// Returns whether the number has a lane for each node, and not for each candidate.
     pub(super) const fn is_of_node(self) -> bool {
-        matches!(self, Self::Gradient | Self::Curvature | Self::Total | Self::IsRoot)
+        matches!(self, Self::Gradient | Self::Curvature | Self::Total | Self::NodeHints)
     }
 }
 
 pub(super) const BONUS_BITS: usize = 10;
+const SHIFT_BITS: usize = 12;
 /// Bits of a sum of gradients, with its sign.
 const GRADIENT_BITS: usize = 32;
 const CURVATURE_BITS: usize = 31;
@@ -70,6 +74,29 @@ impl Circuit {
     fn shared(&mut self, number: Number, bits: usize, lanes: usize) -> Bits {
         let [first, second] = self.shares(number, bits, lanes);
         self.add(&first, &second, SPARSITY)
+    }
+
+    /// Returns the [noise](super::noise) of each value of so many nodes, which is 0 if a term has no bits.
+    fn draw_noise(&mut self, bits: usize, nodes: usize) -> [Bits; VALUES] {
+        let width = bits + TERMS.next_power_of_two().ilog2() as usize;
+        // A complement is this much larger than the negated number.
+        let excess = ((1 << bits) - 1) * (TERMS / 2).cast_signed() as i64;
+        let mut sum = [constant(-excess, width), Vec::new()];
+        for term in 0..TERMS {
+            let number = Number::ALL.len() + term;
+            let [own, other] = [Aggregator, Searcher]
+                .map(|owner| self.input((owner, number), bits, VALUES * nodes));
+            let flip = if term % 2 == 0 { ZERO } else { ONE };
+            let lot = own.iter().zip(other).map(|(own, other)| self.xor_all([*own, other, flip]));
+            let lot: Bits = lot.collect();
+            sum = self.compress([&sum[0], &sum[1], &lot], width);
+        }
+        let sum = self.add(&sum[0], &sum[1], 0);
+        core::array::from_fn(|value| {
+            let mut noise = self.slice(&sum, value * nodes, nodes);
+            noise.resize(GRADIENT_BITS, noise[width - 1]);
+            noise
+        })
     }
 
     fn magnitude(&mut self, signed: &[Wire]) -> Bits {
@@ -183,6 +210,8 @@ impl Circuit {
 }
 
 /// Returns the circuit that searches so many nodes with so many candidates each.
+///
+/// Without noise, the inputs and products must keep their order, which released servers share.
 pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circuit {
     let (mut c, lanes) = (Circuit::new(), nodes * candidates);
     let doubled = |log: &[Wire]| [&[ZERO], log].concat();
@@ -200,7 +229,10 @@ pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circui
     let penalty = c.add_three([&doubled(&log_gradient[2..]), &curvature, &offset], KEY_BITS);
     let total = complement_of(&mut c, Number::Total, nodes);
     let (total, offset) = (c.not(&total), constant(rule.log_gamma + 2 * COMPLEMENT, KEY_BITS));
-    let gamma = c.add_three([&total, &offset, &[]], KEY_BITS);
+    let has_noise = rule.noise_bits > 0;
+    let number = (Aggregator, Number::NodeHints as usize);
+    let of_node = if has_noise { c.input(number, 2 + SHIFT_BITS, nodes) } else { vec![ZERO; 2] };
+    let gamma = c.add_three([&total, &offset, &of_node[2..]], KEY_BITS);
 
     // Step 2: the score of each candidate.
     let apart = c.shared(Number::Apart, 64, lanes);
@@ -242,10 +274,17 @@ pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circui
         stages.iter().fold(entry, |entry, stage| c.compete(&entry, *stage, nodes))
     };
     let mut entry = play(&mut c, vec![key, first, second, left, right], &stages);
-    let negated = c.not(&gradient);
+    // No key depends on the noise, and only the winner's values are opened. So the candidates of a node can share it.
+    let [own_noise, left_noise, right_noise] = c.draw_noise(rule.noise_bits as usize, nodes);
+    let negated = c.add(&gradient, &right_noise, SPARSITY);
+    let negated = c.not(&negated);
     let negated = c.repeat(&negated, c.lanes[entry[1][0]]);
     // The complement of G - GL, which has the same magnitude and the other sign.
     let right = c.compress([&negated, &entry[1], &entry[2]], GRADIENT_BITS);
+    if has_noise {
+        let noise = c.repeat(&left_noise, c.lanes[entry[1][0]]);
+        [entry[1], entry[2]] = c.compress([&entry[1], &entry[2], &noise], GRADIENT_BITS);
+    }
     entry[1] = c.add(&entry[1], &entry[2], SPARSITY);
     entry[2] = c.add(&right[0], &right[1], SPARSITY);
     let mut entry = play(&mut c, entry, last_but_one.as_slice());
@@ -256,8 +295,15 @@ pub(super) fn build(rule: &SplitRule, nodes: usize, candidates: usize) -> Circui
     let splits = winner[0][KEY_BITS];
 
     // Step 5: the values.
-    let is_root = c.input((Aggregator, Number::IsRoot as usize), 1, nodes)[0];
-    let is_shown = c.or(splits, is_root);
+    let (is_root, log_gradient) = if has_noise {
+        let blurred = c.add(&gradient, &own_noise, SPARSITY);
+        (of_node[0], c.signed_lg(&blurred))
+    } else {
+        (c.input(number, 1, nodes)[0], log_gradient)
+    };
+    let is_new = c.xor(of_node[1], ONE);
+    let is_shown = c.and(splits, is_new);
+    let is_shown = c.or(is_shown, is_root);
     let mut outputs = vec![splits];
     outputs.extend(c.value(rule, (&log_gradient, ZERO), &curvature, is_shown));
     outputs.extend(c.value(rule, (&winner[1], ZERO), &winner[3], splits));

@@ -13,6 +13,7 @@
 mod circuit;
 mod gates;
 mod lanes;
+mod noise;
 mod roles;
 mod rule;
 mod secrets;
@@ -22,6 +23,7 @@ mod tests;
 
 use core::ops::Range;
 
+pub use noise::{MOST_NOISE_BITS, NodeNoise, NoiseLots};
 pub use roles::{Evaluator, EvaluatorRole, MalformedStep, deal};
 pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps};
 pub use secrets::{RunSecret, SEAL_BYTES, SecretUse};

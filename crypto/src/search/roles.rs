@@ -12,6 +12,7 @@ use zeroize::Zeroizing;
 use super::circuit::{BONUS_BITS, Number, build};
 use super::gates::{Circuit, Gate, Wire};
 use super::lanes::{Wiped, Wires, combine, plane_bytes, transpose, xor_into};
+use super::noise::{NoiseLots, TERMS, VALUES};
 use super::rule::{MOST_DISCOUNT, NodeHints};
 use super::{RunSecret, SearchShape, count_node_words};
 use crate::fe::keystream::Keystream;
@@ -147,6 +148,7 @@ pub struct Evaluator {
     /// The aggregator's dealing, and how much of it is used.
     dealt: (Wiped, usize),
     shares: Zeroizing<Vec<u64>>,
+    lots: NoiseLots,
     hints: Vec<NodeHints>,
     /// This role's masks of the factors of D, and its masked shares of them.
     factors: [Wiped; 2],
@@ -159,19 +161,23 @@ pub struct Evaluator {
 }
 
 impl Evaluator {
-    /// Begins a part. `shares` are this role's shares of all nodes of the search, and `hints` are the aggregator's.
+    /// Begins a part. `shares` and `lots` are this role's for all nodes of the search, and `hints` are the aggregator's.
     ///
     /// # Errors
-    /// [`MalformedStep`] if the search has no such part, or if `shares` or the aggregator's `dealing` have the wrong length.
+    /// [`MalformedStep`] if the search has no such part, or if `shares`, `lots` or the aggregator's `dealing` have the wrong length.
     pub fn new(
         (role, seed): (EvaluatorRole, &RunSecret),
         (shape, part): (&SearchShape, u32),
-        (shares, hints): (&[u64], &[NodeHints]),
+        (shares, lots, hints): (&[u64], &NoiseLots, &[NodeHints]),
         dealing: Vec<u8>,
     ) -> Result<Self, MalformedStep> {
         let (nodes, width) =
             (shape.part(part).ok_or(MalformedStep)?, count_node_words(shape.candidates));
         let shares = shares.get(nodes.start * width..nodes.end * width).ok_or(MalformedStep)?;
+        let lots = lots.select(nodes.clone());
+        if shape.rule.noise_bits > 0 && lots.count_nodes() != nodes.len() {
+            return Err(MalformedStep);
+        }
         let hints = hints.iter().skip(nodes.start).take(nodes.len()).cloned().collect();
         let shape = SearchShape { nodes: nodes.len(), ..*shape };
         let circuit = build(&shape.rule, shape.nodes, shape.candidates);
@@ -190,6 +196,7 @@ impl Evaluator {
             stream: seed.masks(part),
             dealt,
             shares: Zeroizing::new(shares.to_vec()),
+            lots,
             hints,
             factors: Default::default(),
             inputs: Vec::new(),
@@ -296,7 +303,11 @@ impl Evaluator {
             Number::Gradient => self.of_node(lane, 0),
             Number::Curvature => self.of_node(lane, 1) + l2,
             Number::Total => self.of_node(lane, 1) + l2 + l2,
-            Number::IsRoot => Wrapping(hints(lane).is_some_and(|own| own.is_root).into()),
+            Number::NodeHints => Wrapping(hints(lane).map_or(0, |own| {
+                u64::from(own.is_root)
+                    | u64::from(own.is_known) << 1
+                    | u64::from(own.gamma_shift) << 2
+            })),
             Number::Apart => apart(lane),
             Number::LeftCurvature => self.of_candidate(lane, 1) + l2,
             Number::RightCurvature => self.of_node(lane, 1) - self.of_candidate(lane, 1) + l2,
@@ -313,6 +324,11 @@ impl Evaluator {
             inputs.push(transpose(if number.is_of_node() { nodes } else { lanes }, |lane| {
                 share(number, lane).0
             }));
+        }
+        let lots = core::mem::take(&mut self.lots);
+        for term in (0..TERMS).filter(|_| rule.noise_bits > 0) {
+            let lot = |lane| lots.get(lane % nodes, lane / nodes, term).into();
+            inputs.push(transpose(VALUES * nodes, lot));
         }
         self.inputs = inputs;
     }

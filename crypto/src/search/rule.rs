@@ -4,6 +4,8 @@
 //! (D^2 / (a b) - G^2 l2 / (H + l2)) / T. So the best candidate has the largest score 2 lg D - lg a - lg b. The right child's
 //! value exceeds the left one's by D / (a b), so a monotone constraint is a test of D's sign.
 
+use super::noise::NodeNoise;
+
 /// Steps of a logarithm in one octave.
 pub(super) const OCTAVE: i64 = 64;
 /// Low bits of a logarithm that a value drops, so that values differ by a quarter of an octave.
@@ -30,6 +32,9 @@ pub struct SplitRule {
     pub value_octaves: i64,
     /// Whether [`NodeHints::directions`] count.
     pub has_directions: bool,
+    /// Bits of each uniform number in a value's noise, whose deviation is 0.82 x 2^this. With 0, values have no noise, and
+    /// [`NodeHints::is_known`] and [`NodeHints::gamma_shift`] must be unset.
+    pub noise_bits: u32,
 }
 
 /// What the aggregator adds to the search of one node.
@@ -37,6 +42,10 @@ pub struct SplitRule {
 pub struct NodeHints {
     /// A root's value is opened even if the root does not split.
     pub is_root: bool,
+    /// Whether the node's value was opened with its parent's split. A second opening would halve the variance of its noise.
+    pub is_known: bool,
+    /// What is added to [`SplitRule::log_gamma`], which must stay within its limits.
+    pub gamma_shift: u16,
     /// What each candidate's score loses in the tournament, at most [`MOST_DISCOUNT`]. Missing entries are 0.
     pub discounts: Vec<u16>,
     /// For each candidate 1 if the right child must have the larger value, -1 if the left one must, or 0. Missing entries are 0.
@@ -139,10 +148,11 @@ impl SplitRule {
     /// # Security
     /// This function needs the sums in the clear. It serves references and a party's own models.
     #[must_use]
-    pub fn decide_vartime(&self, node: &[i64], hints: &NodeHints) -> u64 {
+    pub fn decide_vartime(&self, node: &[i64], hints: &NodeHints, noise: NodeNoise) -> u64 {
         let Some((&[g, h], candidates)) = node.split_first_chunk() else { return 0 };
         let (candidates, total) = (candidates.as_chunks::<3>().0, h + 2 * self.l2);
-        let bar = (2 * lg(g) + lg(self.l2) - lg(h + self.l2)).max(self.log_gamma + lg(total));
+        let log_gamma = self.log_gamma + i64::from(hints.gamma_shift);
+        let bar = (2 * lg(g) + lg(self.l2) - lg(h + self.l2)).max(log_gamma + lg(total));
         let least = lg(self.least_weight + self.l2);
         let key = |(number, &[gl, hl, rows]): (usize, &[i64; 3])| {
             let (a, b) = (hl + self.l2, total - hl - self.l2);
@@ -173,12 +183,14 @@ impl SplitRule {
             entries.truncate(stage.stride);
             shift += stage.digit_bits();
         }
-        let own = self.encode_value(g, h + self.l2);
+        let is_shown = hints.is_root || !hints.is_known;
+        let own = if is_shown { self.encode_value(g + noise[0], h + self.l2) } else { 0 };
         let Some(&(Some(_), winner, places)) = entries.first() else {
             return if hints.is_root { own << 1 } else { 0 };
         };
         let [gl, hl, _] = candidates[winner];
-        let sides = [(gl, hl), (g - gl, h - hl)].map(|(g, h)| self.encode_value(g, h + self.l2));
+        let sides = [(gl + noise[1], hl), (g - gl + noise[2], h - hl)];
+        let sides = sides.map(|(g, h)| self.encode_value(g, h + self.l2));
         let width = self.value_bits + 1;
         1 | (own | sides[0] << width | sides[1] << (2 * width)) << 1 | places
     }

@@ -18,7 +18,14 @@ const RULE: SplitRule = SplitRule {
     value_bits: 5,
     value_octaves: 6,
     has_directions: false,
+    noise_bits: 0,
 };
+const BLURRED: SplitRule = SplitRule { noise_bits: 11, ..RULE };
+
+/// Returns the lots of the aggregator and the searcher.
+fn draw_lots(nodes: usize) -> [NoiseLots; 2] {
+    [6, 7].map(|byte| NoiseLots::derive(&Secret::new([byte; 32]), nodes, 1))
+}
 
 fn seeds() -> [RunSecret; 2] {
     let [own, peer] = [1, 2].map(|byte| Identity::from_bytes(&[byte; 64]));
@@ -50,7 +57,12 @@ fn draw_node(rng: &mut ChaCha20Rng, rule: &SplitRule, candidates: usize) -> (Vec
     let discounts = (0..candidates).map(|_| u16::try_from(below(most)).unwrap()).collect();
     let is_root = below(2) == 0;
     let directions = (0..candidates).map(|_| i8::try_from(below(3) - 1).unwrap()).collect();
-    (node, NodeHints { is_root, discounts, directions })
+    let mut hints = NodeHints { is_root, discounts, directions, ..NodeHints::default() };
+    if rule.noise_bits > 0 {
+        hints.is_known = below(2) == 0;
+        hints.gamma_shift = u16::try_from(below(2048 - rule.log_gamma) >> below(8)).unwrap();
+    }
+    (node, hints)
 }
 
 /// Returns the opened words, the number of requests, and the bytes of the aggregator, the searcher and the dealer.
@@ -59,15 +71,17 @@ fn search(shape: &SearchShape, sums: &[i64], hints: &[NodeHints]) -> (Vec<u64>, 
     let pads: Vec<u64> = sums.iter().map(|_| rng.next_u64()).collect();
     let masked: Vec<u64> =
         sums.iter().zip(&pads).map(|(sum, pad)| sum.cast_unsigned().wrapping_sub(*pad)).collect();
+    let lots = draw_lots(shape.nodes);
     let (mut words, mut requests, mut bytes) = (Vec::new(), 0, [0; 3]);
     for part in (0..).take_while(|part| shape.part(*part).is_some()) {
         let dealing = deal(shape, part, [&seeds[0], &seeds[1]]).unwrap();
         bytes[2] += dealing.len();
         let role = (EvaluatorRole::Aggregator, &seeds[0]);
         let mut aggregator =
-            Evaluator::new(role, (shape, part), (&masked, hints), dealing).unwrap();
+            Evaluator::new(role, (shape, part), (&masked, &lots[0], hints), dealing).unwrap();
         let role = (EvaluatorRole::Searcher, &seeds[1]);
-        let mut searcher = Evaluator::new(role, (shape, part), (&pads, &[]), Vec::new()).unwrap();
+        let mut searcher =
+            Evaluator::new(role, (shape, part), (&pads, &lots[1], &[]), Vec::new()).unwrap();
         let mut request = aggregator.answer(&[]).unwrap();
         let halves = loop {
             assert_eq!(searcher.finish(), None);
@@ -91,8 +105,11 @@ fn compare(shape: &SearchShape, seed: u64) -> (usize, usize, [usize; 3]) {
     let (nodes, hints): (Vec<_>, Vec<_>) = (0..shape.nodes).map(draw).unzip();
     let (words, requests, bytes) = search(shape, &nodes.concat(), &hints);
     assert_eq!(words.len(), shape.nodes);
-    for ((node, hints), word) in nodes.iter().zip(&hints).zip(&words) {
-        assert_eq!(*word, shape.rule.decide_vartime(node, hints), "{shape:?}: {node:?} {hints:?}");
+    let [own, peer] = draw_lots(shape.nodes);
+    let noise = own.combine(&peer, shape.rule.noise_bits);
+    for (((node, hints), noise), word) in nodes.iter().zip(&hints).zip(noise).zip(&words) {
+        let expected = shape.rule.decide_vartime(node, hints, noise);
+        assert_eq!(*word, expected, "{shape:?}: {node:?} {hints:?}");
     }
     (words.iter().filter(|word| *word & 1 == 1).count(), requests, bytes)
 }
@@ -103,7 +120,9 @@ fn the_circuit_opens_the_word_of_the_rule() {
     let fine = SplitRule { value_bits: 6, value_octaves: 16, row_bits: 32, ..RULE };
     let heavy = SplitRule { l2: 1 << 28, log_gamma: 1200, ..RULE };
     let directed = SplitRule { has_directions: true, ..RULE };
-    for (seed, rule) in (0..).zip([RULE, coarse, fine, heavy, directed]) {
+    let faint = SplitRule { noise_bits: 3, ..coarse };
+    let loud = SplitRule { noise_bits: MOST_NOISE_BITS, ..fine };
+    for (seed, rule) in (0..).zip([RULE, coarse, fine, heavy, directed, BLURRED, faint, loud]) {
         let (mut all, mut split) = (0, 0);
         for (nodes, candidates) in
             [(1, 1), (700, 1), (513, 2), (300, 5), (65, 9), (63, 33), (7, 240)]
@@ -121,15 +140,17 @@ fn the_circuit_opens_the_word_of_the_rule() {
 #[test]
 fn a_wide_round_runs_in_parts() {
     let shape =
-        SearchShape { rule: SplitRule { row_bits: 32, ..RULE }, nodes: 70, candidates: 1024 };
+        SearchShape { rule: SplitRule { row_bits: 32, ..BLURRED }, nodes: 70, candidates: 1024 };
     assert_eq!([0, 1, 2].map(|part| shape.part(part)), [Some(0..63), Some(63..70), None]);
     compare(&shape, 5);
 }
 
 #[test]
 fn a_usual_round_has_the_stated_cost() {
-    for (has_directions, stated) in [(false, [197, 195, 165]), (true, [197, 196, 166])] {
-        let rule = SplitRule { has_directions, ..RULE };
+    let directed = SplitRule { has_directions: true, ..RULE };
+    for (rule, stated) in
+        [(RULE, [197, 195, 165]), (directed, [197, 196, 166]), (BLURRED, [198, 197, 167])]
+    {
         let (_, requests, bytes) = compare(&SearchShape { rule, nodes: 60, candidates: 240 }, 6);
         assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, stated));
     }
@@ -163,7 +184,8 @@ fn the_winner_has_nearly_the_best_gain_and_its_values() {
         let is_large =
             |[_, hl, rows]: &&[i64; 3]| *hl.min(&(h - hl)) >= 5 * UNIT / 4 && has_rows(*rows);
         let best = candidates.iter().filter(is_large).map(gain).fold(0.0, f64::max);
-        let found = RULE.read_decision(40, RULE.decide_vartime(&node, &NodeHints::default()));
+        let found =
+            RULE.read_decision(40, RULE.decide_vartime(&node, &NodeHints::default(), [0; 3]));
         let Some(winner) = found.winner.map(|winner| candidates[winner]) else {
             assert!(best < 4.4 * UNIT as f64 + 0.1 * worth(g, h), "{node:?}");
             assert_eq!(found.values, [0.0; 3]);
@@ -180,10 +202,54 @@ fn the_winner_has_nearly_the_best_gain_and_its_values() {
 }
 
 #[test]
+fn one_evaluator_can_neither_predict_nor_lower_the_noise() {
+    let nodes = 20_000;
+    let ([own, peer], none) =
+        (draw_lots(nodes), NoiseLots::derive(&Secret::new([0; 32]), nodes, nodes));
+    let in_rows = |a: &NoiseLots, b| {
+        Vec::from_iter(a.combine(b, 11).concat().iter().map(|noise| *noise as f64 / UNIT as f64))
+    };
+    let multiply =
+        |a: &[f64], b: &[f64]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>() / a.len() as f64;
+    let (both, guessed, withheld) =
+        (in_rows(&own, &peer), in_rows(&own, &none), in_rows(&none, &peer));
+    assert_eq!(both[..3], [0.0; 3]);
+    for noise in [&both, &withheld] {
+        assert!((multiply(noise, noise).sqrt() - 6.53).abs() < 0.1);
+        assert!(multiply(noise, &vec![1.0; noise.len()]).abs() < 0.1);
+    }
+    // The covariances with one evaluator's guess, and between the values of a node.
+    assert!(multiply(&both, &guessed).abs() < 0.7 && multiply(&both[1..], &both).abs() < 0.7);
+}
+
+#[test]
+fn noise_changes_the_values_but_not_the_winner() {
+    let mut rng = ChaCha20Rng::seed_from_u64(8);
+    let rows = RULE.pack_rows(20, 20);
+    let draw = |_| {
+        let left = -30 - i64::from(rng.next_u32() % 20);
+        [0, 100 * UNIT, -40 * UNIT, 50 * UNIT, rows, left * UNIT, 50 * UNIT, rows]
+    };
+    let sums: Vec<i64> = (0..200).flat_map(draw).collect();
+    let [exact, blurred] = [RULE, BLURRED].map(|rule| {
+        let words = search(&SearchShape { rule, nodes: 200, candidates: 2 }, &sums, &[]).0;
+        Vec::from_iter(words.into_iter().map(|word| rule.read_decision(2, word)))
+    });
+    assert!(exact.iter().zip(&blurred).all(|(a, b)| a.winner == b.winner));
+    for value in 0..3 {
+        let differing =
+            exact.iter().zip(&blurred).filter(|(a, b)| a.values[value] != b.values[value]);
+        assert!(differing.count() > 100, "value {value}");
+    }
+}
+
+#[test]
 fn messages_of_a_wrong_length_are_rejected() {
     let (shape, seeds) = (SearchShape { rule: RULE, nodes: 2, candidates: 3 }, seeds());
-    let new =
-        |role, dealing| Evaluator::new((role, &seeds[0]), (&shape, 0), (&[0; 22], &[]), dealing);
+    let inputs = (&[0; 22][..], &NoiseLots::default(), &[][..]);
+    let new = |role, dealing| Evaluator::new((role, &seeds[0]), (&shape, 0), inputs, dealing);
+    let (role, blurred) = (EvaluatorRole::Searcher, SearchShape { rule: BLURRED, ..shape });
+    assert!(Evaluator::new((role, &seeds[0]), (&blurred, 0), inputs, Vec::new()).is_err());
     assert!(new(EvaluatorRole::Aggregator, vec![0; 100]).is_err());
     for len in [1, 127, 129, 1 << 20] {
         let mut searcher = new(EvaluatorRole::Searcher, Vec::new()).unwrap();

@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use quorate_client::api::JobSpec;
+use quorate_client::launcher::value_noise::{SealedCourse, ValueNoise};
 use quorate_client::learn::LearnError;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::metrics::{Metrics, judge};
-use quorate_client::learn::plaintext_reference::{alone, replay_sealed};
+use quorate_client::learn::plaintext_reference::{ValueSource, alone, replay_sealed_with};
 use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::table::ReadOptions;
 use quorate_protocols::model::ModelState;
@@ -25,6 +26,7 @@ use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec,
 use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource, PreparedData};
 use crate::faults::FaultSchedule;
 use crate::fleet::{COLLUDERS, K_MIN};
+use crate::folder::write_json;
 use crate::harness::{DemoHarness, start_parties};
 use crate::supervisor::until_stopped;
 use crate::watch::watch;
@@ -116,12 +118,12 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let prepared = source.prepare(options.fold, options.parties, &out)?;
     let workload = training(options, &prepared);
 
-    let start_reference = |workload: &Workload, joint: Option<ModelState>| {
+    let start_reference = |workload: &Workload, joint: Option<(ModelState, ValueNoise)>| {
         let (workload, train) = (workload.clone(), prepared.pooled.clone());
         let test = prepared.test.clone();
         tokio::task::spawn_blocking(move || reference(&workload, joint.as_ref(), train, &test))
     };
-    // The reference of sealed trees waits for their bins.
+    // The reference of sealed trees waits for their bins and their noise.
     let pooled = (!workload.is_sealed()).then(|| start_reference(&workload, None));
     let noise = {
         let banks =
@@ -174,10 +176,20 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let mut course = RoundsProgress::new(&prepared);
     watch(&mut fleet, &mut faults, &mut followed, &mut course, STALL).await?;
     let frozen = followed.frozen().await?;
+    let mut value_noise = Vec::new();
+    if followed.manifest().is_sealed() {
+        let rounds = SealedCourse::fetch(&fleet.aggregator.url()?, followed.id()).await?;
+        fleet.aggregator.kill();
+        fleet.authorities.clear();
+        let stores = ["aggregator", "authority-a"].map(|role| out.join(role).join("store"));
+        value_noise = rounds.read_noise(stores).await?;
+        write_json(&out.join(plain::NOISE_FILE), &value_noise)?;
+    }
     drop(fleet);
 
     let pooled = pooled.unwrap_or_else(|| {
-        start_reference(&followed.manifest().workload, Some(followed.state().clone()))
+        let joint = (followed.state().clone(), value_noise);
+        start_reference(&followed.manifest().workload, Some(joint))
     });
     let pooled: Metrics =
         pooled.await.context("training of the pooled baseline was interrupted")??;
@@ -225,19 +237,24 @@ fn training(options: &RoundsOptions, prepared: &PreparedData) -> Workload {
 
 /// What all rows in one place give: logistic regression, or the same trees.
 ///
-/// Sealed trees take the bins of the `joint` model. With few trees, the noise in the bins would otherwise decide the comparison.
+/// Sealed trees take the bins and the noise of the `joint` model. With few trees, that noise would otherwise decide the comparison.
 fn reference(
     workload: &Workload,
-    joint: Option<&ModelState>,
+    joint: Option<&(ModelState, ValueNoise)>,
     train: Dataset,
     test: &Dataset,
 ) -> Result<Metrics, LearnError> {
     match (workload, joint) {
-        (Workload::Boost(spec), Some(joint)) => {
+        (Workload::Boost(spec), Some((joint, noise))) => {
             let max_rows = spec.max_rows.max(train.rows as u64);
             let pooled = Workload::Boost(BoostSpec { max_rows, ..spec.clone() });
             let tables = [("pooled".to_owned(), train)].into();
-            let state = replay_sealed(&pooled, &DEFAULT_CODE, joint, &tables)?;
+            let state = replay_sealed_with(
+                &pooled,
+                &DEFAULT_CODE,
+                (joint, ValueSource::Noise(noise)),
+                &tables,
+            )?;
             judge(&pooled, &DEFAULT_CODE, &state, test)
         }
         (Workload::Boost(_), None) => {

@@ -1,6 +1,6 @@
 //! The other process of a check: it trains in the clear from the banks' files and the recorded
 //! sets, and never sees an update or an opened sum. Of sealed trees it takes the bins and the initial score from `model.json`,
-//! because they carry noise.
+//! because they carry noise, and the noise of the values from `noise.json`.
 //!
 //! Of a vertical job it gets the parties' files and seeds, and never sees a score, a product or a
 //! weight; of a payments job files, seeds and row ids, and never a count or a score.
@@ -10,9 +10,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
+use quorate_client::launcher::value_noise::ValueNoise;
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::plaintext_reference::{FrozenSet, replay, replay_sealed};
+use quorate_client::learn::plaintext_reference::{
+    FrozenSet, ValueSource, replay, replay_sealed_with,
+};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::{read_accounts, read_payments};
 use quorate_client::payments::replay as payments;
@@ -28,6 +31,9 @@ use crate::folder::read_json;
 
 /// What stands in front of the model hash in the output of `quorate plain`.
 const MODEL_HASH: &str = "model hash ";
+
+/// The file with the noise in the values of sealed trees.
+pub(super) const NOISE_FILE: &str = "noise.json";
 
 /// All that the plain process gets. Paths are relative to the file that holds this.
 #[derive(Debug, Serialize, Deserialize)]
@@ -97,7 +103,10 @@ pub fn retrain(config: &Path) -> anyhow::Result<Hash> {
     }
     if config.workload.is_sealed() {
         let model = ModelFile::read(&folder.join("model.json"))?;
-        let state = replay_sealed(&config.workload, &config.code, &model.state, &datasets)?;
+        let (file, is_blurred) = (folder.join(NOISE_FILE), !config.workload.opens_exact_values());
+        let noise: ValueNoise = if is_blurred { read_json(&file)? } else { Vec::new() };
+        let model = (&model.state, ValueSource::Noise(&noise));
+        let state = replay_sealed_with(&config.workload, &config.code, model, &datasets)?;
         return Ok(hash_compared(&config.workload, config.code, &state));
     }
     let sets: Vec<FrozenSet> = frozen

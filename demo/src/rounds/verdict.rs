@@ -248,7 +248,7 @@ impl<'a> Verdict<'a> {
             };
             let what = match options.model {
                 DemoModel::Boost if self.followed.manifest().is_sealed() => {
-                    "the same trees trained on the pooled rows with the same bins"
+                    "the same trees trained on the pooled rows with the same bins and noise"
                 }
                 DemoModel::Boost => "the same trees trained on the pooled rows",
                 _ => "pooled logistic regression",

@@ -243,7 +243,7 @@ impl JobFile {
         match (is_plain && draft.clone().into_job().is_err(), prove_bound) {
             (true, Some(true)) => self.spec.with_proved_bound(),
             (true, _) => Ok(self.spec),
-            (false, _) => draft.resolve(Services { can_seal: true }).map(to_request),
+            (false, _) => draft.resolve(Services::current(true)).map(to_request),
         }
     }
 
@@ -259,7 +259,7 @@ impl JobFile {
         authorities: Vec<AuthorityKey>,
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
-        let job = JobDraft::from(self).resolve(Services { can_seal: authorities.len() > 1 })?;
+        let job = JobDraft::from(self).resolve(Services::current(authorities.len() > 1))?;
         job.into_manifest(tenant, aggregator, authorities, salt)
     }
 
@@ -292,7 +292,10 @@ impl JobFile {
         if let Some(trees) = &mut self.spec.boost {
             trees.edition = NO_EDITION;
             self.newer.format = Some(CURRENT_FORMAT);
-            self.newer.omitted = OmittedKeys(vec!["edition"]);
+            // The default of `bins` depends on the kind of trees.
+            let has_usual_bins = trees.bins == trees.clone().with_exact_defaults().bins;
+            let omitted = ["edition"].into_iter().chain(has_usual_bins.then_some("bins"));
+            self.newer.omitted = OmittedKeys(omitted.collect());
         }
         self
     }
@@ -325,7 +328,7 @@ impl JobFile {
     }
 
     pub fn settle_sealing(&mut self, can_services_seal: bool) -> Result<Option<String>, Rejection> {
-        let services = Services { can_seal: can_services_seal };
+        let services = Services::current(can_services_seal);
         let (spec, warning) = resolve_client_keys(self.clone().into(), services)?;
         let newer = &mut self.newer;
         (newer.format, newer.sealed, newer.monotone, newer.validation_date) =

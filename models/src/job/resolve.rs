@@ -1,5 +1,6 @@
 //! Implements the one way from a draft to a job, for every entrance.
 
+use quorate_protocols::internal::LAST_EDITION;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::workload::{ByName, ColumnRole, SumSpec, Workload};
 
@@ -13,8 +14,16 @@ const DEFAULT_VALIDATION_PERMILLE: u16 = 200;
 /// What the services that will run a job can do.
 #[derive(Clone, Copy, Debug)]
 pub struct Services {
-    /// Whether there are two authorities, and all services support sealed trees.
-    pub can_seal: bool,
+    /// The latest edition of sealed trees that all services support, if there are two authorities.
+    pub sealed_edition: Option<u8>,
+}
+
+impl Services {
+    /// Returns services of this version, which can seal if there are two authorities.
+    #[must_use]
+    pub fn current(can_seal: bool) -> Self {
+        Self { sealed_edition: can_seal.then_some(LAST_EDITION) }
+    }
 }
 
 impl JobDraft {
@@ -36,7 +45,7 @@ impl JobDraft {
         }
         let is_current = self.has_current_format();
         let sealing =
-            SealingChoice { is_current, sealed: self.sealed, can_seal: services.can_seal };
+            SealingChoice { is_current, sealed: self.sealed, latest: services.sealed_edition };
         let (trees, scaling) = (self.trees_mut().cloned(), self.scaling.take());
         let (prove_bound, match_names) = (self.prove_bound, self.match_names);
 

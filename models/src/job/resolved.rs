@@ -8,6 +8,7 @@ use quorate_protocols::job::{
     AuthorityKey, Deadlines, MANIFEST_VERSION, Manifest, Privacy, ThresholdSpec,
 };
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::sealed::EXACT_VALUES_REVEAL;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, Workload};
 use quorate_protocols::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, sealed, threshold};
@@ -41,9 +42,15 @@ impl Job {
         self.general.max_parties
     }
 
-    /// Returns a sentence for the creator if the job trains exact trees without noise.
+    /// Returns a sentence for the creator if the job trains trees from which rows can be rebuilt.
     #[must_use]
     pub fn warn_of_exact_trees(&self) -> Option<String> {
+        if self.workload.opens_exact_values() {
+            return Some(format!(
+                "{EXACT_VALUES_REVEAL}; to prevent that, upgrade all services and parties to 0.6.0, \
+                 and train a new model without naming an edition"
+            ));
+        }
         let remedy = self.way_to_seal.as_ref()?;
         Some(format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}"))
     }

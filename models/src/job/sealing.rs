@@ -1,6 +1,7 @@
 //! Implements the choice between sealed and exact trees, by the keys `format` and `sealed`.
 
 use quorate_crypto::schemes;
+use quorate_protocols::internal::{LAST_EDITION, SEALED_EDITION};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::sealed::SealingTerms;
 use quorate_protocols::workload::{BoostSpec, JobTerms, Workload};
@@ -14,7 +15,8 @@ use super::trees_draft::{NO_EDITION, TreesDraft};
 pub(super) struct SealingChoice {
     pub(super) is_current: bool,
     pub(super) sealed: Option<bool>,
-    pub(super) can_seal: bool,
+    /// The latest edition of sealed trees that the services support.
+    pub(super) latest: Option<u8>,
 }
 
 impl SealingChoice {
@@ -60,7 +62,7 @@ impl SealingChoice {
                 "sealed = {sealed} contradicts edition = {edition}; remove edition"
             )));
         }
-        let sealed = draft.to_sealed();
+        let sealed = draft.to_sealed(self.latest.unwrap_or(LAST_EDITION));
         let mut steps = self.list_obstacles(job, &sealed);
         if self.sealed == Some(true) || written.is_sealed() {
             require_none(&steps, "train exact trees (sealed = false, and no edition)")?;
@@ -120,7 +122,8 @@ impl SealingChoice {
 
     /// Lets a tuning start from the settings of the sealed training that will follow it.
     fn choose_tuned(&self, job: &GeneralKeys, draft: &TreesDraft) -> BoostSpec {
-        let sealed = draft.to_sealed();
+        // A tuning opens whole histograms, which the finer bins of later editions would lengthen.
+        let sealed = draft.to_sealed(SEALED_EDITION);
         let will_seal = self.is_current
             && self.sealed.is_none()
             && draft.edition.is_none()
@@ -131,7 +134,7 @@ impl SealingChoice {
     /// Returns a remedy for everything that keeps the job from training the `sealed` trees.
     fn list_obstacles(&self, job: &GeneralKeys, sealed: &BoostSpec) -> Vec<String> {
         let terms = SealingTerms {
-            can_services_seal: self.can_seal,
+            can_services_seal: self.latest >= Some(sealed.edition),
             scheme: schemes::by_name(&job.scheme).map(|scheme| scheme.info().id),
             modulus_bits: job.ring,
             has_noise: job.privacy.is_some(),
@@ -178,6 +181,8 @@ fn require_none(remedies: &[String], alternative: &str) -> Result<(), Rejection>
 mod tests {
     use super::*;
     use crate::job::JobFile;
+    use crate::job::draft::JobDraft;
+    use crate::job::resolve::Services;
 
     const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, \
         the job's creator and every party rebuild the rows of a rare class, such as frauds";
@@ -207,12 +212,30 @@ mod tests {
     fn sealed_trees_take_their_defaults_only_for_omitted_keys() {
         let unlimited = BoostSpec { max_rows: ALL_ROWS / 3, ..exact() };
         let sealed = unlimited.clone().with_sealed_defaults();
-        for (general, boost) in [("format = 2", ""), ("sealed = true", ""), ("", "edition = 5")] {
+        for (general, boost) in [("format = 2", ""), ("sealed = true", ""), ("", "edition = 6")] {
             assert_eq!(settle(read(general, boost), true), (sealed.clone(), None));
         }
         // These are the defaults of exact trees.
         let keys = "trees = 100\ndepth = 6\nlearning_rate = 0.1\nl2 = 5.0\ngamma = 0.0\nmin_rows = 20\ncolsample = 1.0\nbins = 64";
         assert_eq!(settle(read("format = 2", keys), true), (unlimited.into_sealed(), None));
+    }
+
+    #[test]
+    fn sealed_trees_get_the_latest_edition_that_the_services_and_the_author_allow() {
+        for (boost, latest, expected) in [
+            ("", 6, Some((6, 250, false))),
+            ("", 5, Some((5, 64, true))),
+            ("edition = 5", 6, Some((5, 64, true))),
+            ("edition = 6", 5, None),
+        ] {
+            let services = Services { sealed_edition: Some(latest) };
+            let job = JobDraft::from(read("format = 2", boost)).resolve(services).ok();
+            let found = job.map(|job| {
+                let Workload::Boost(trees) = &job.workload else { unreachable!() };
+                (trees.edition, trees.bins, job.warn_of_exact_trees().is_some())
+            });
+            assert_eq!(found, expected, "{boost:?} with services of edition {latest}");
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Implements the table `[boost]` as its author wrote it.
 
+use quorate_protocols::internal::LAST_EDITION;
 use quorate_protocols::workload::{BoostSpec, RealTarget, Schema, Splits, Workload};
 use serde::{Deserialize, Deserializer};
 
@@ -136,9 +137,13 @@ impl TreesDraft {
         self.fill(self.preset.as_deref().cloned().unwrap_or_else(|| self.make_format_1_defaults()))
     }
 
-    /// Returns sealed trees, with their defaults for the omitted keys.
-    pub(super) fn to_sealed(&self) -> BoostSpec {
-        self.fill_for_weights(self.to_spec().with_sealed_defaults()).into_sealed()
+    /// Returns sealed trees, with their defaults for the omitted keys. They have the `latest`
+    /// edition, unless the draft names a sealed one.
+    pub(super) fn to_sealed(&self, latest: u8) -> BoostSpec {
+        let written = self.to_spec();
+        let edition = if written.is_sealed() { written.edition } else { latest };
+        let defaults = BoostSpec { edition, ..written }.with_sealed_defaults();
+        BoostSpec { edition, ..self.fill_for_weights(defaults) }.into_sealed()
     }
 
     /// Returns exact trees, with the defaults of `format = 2` for the omitted keys.
@@ -158,7 +163,8 @@ impl TreesDraft {
 
     /// Lists the keys that sealing would change, as `key = value`.
     pub(super) fn list_sealed_defaults(&self) -> Vec<String> {
-        let [old, new] = [self.to_spec(), self.to_sealed()].map(|trees| serde_json::json!(trees));
+        let [old, new] =
+            [self.to_spec(), self.to_sealed(LAST_EDITION)].map(|trees| serde_json::json!(trees));
         let differing =
             OPEN_KEYS.into_iter().filter(|key| *key != "edition" && old[key] != new[key]);
         differing.map(|key| format!("{} = {}", standard_key(key), new[key])).collect()

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::model::{ModelError, ModelState};
+use quorate_crypto::search::NodeNoise;
+use quorate_protocols::model::{Boost, ModelError, ModelState};
 use quorate_protocols::payload::OpenedSum;
-use quorate_protocols::workload::Workload;
+use quorate_protocols::workload::{BoostSpec, Workload};
 
 use super::LearnError;
 use super::data::Dataset;
@@ -51,7 +52,8 @@ pub fn replay(
 
 /// Retrains sealed trees in the clear over all `datasets`, and returns the final state.
 ///
-/// The bins, the initial score and the choice of the best trees carry the authorities' noise, so they come from the job's `model`.
+/// The bins, the initial score and the choice of the best trees carry the servers' noise, so they come from the job's `model`.
+/// From edition 6 on, so do the values of the nodes, and only the splits are found again.
 ///
 /// # Errors
 /// [`LearnError::State`] unless workload and model are boosted trees, and otherwise as [`replay`].
@@ -61,12 +63,46 @@ pub fn replay_sealed(
     model: &ModelState,
     datasets: &BTreeMap<String, Dataset>,
 ) -> Result<ModelState, LearnError> {
-    let (mut state, first) = match (workload, model.boost()) {
-        (Workload::Boost(spec), Some(boost)) => {
-            (ModelState::of_trees(spec, boost.going_on(spec, &[])), spec.first_round(0))
-        }
-        (Workload::Next(next), Some(_)) => (next.state.clone(), 0),
-        _ => return Err(LearnError::State),
+    replay_sealed_with(workload, code, (model, ValueSource::Model), datasets)
+}
+
+/// Where a reference of sealed trees takes the values of their nodes from.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub enum ValueSource<'a> {
+    /// The job's model, if they carry noise.
+    Model,
+    /// The sums, with this noise for each round and node. Rounds beyond the list have none.
+    Noise(&'a [Vec<NodeNoise>]),
+}
+
+/// Gives the nodes of growing trees the values that they have in a `model`.
+fn adopt_values(spec: &BoostSpec, state: &Boost, model: &Boost) -> ModelState {
+    let searched = spec.growing(state.round.saturating_sub(1)).end as usize * spec.outputs();
+    let mut state = state.clone();
+    for (tree, known) in state.trees.iter_mut().zip(&model.trees).take(searched) {
+        tree.nodes.iter_mut().zip(&known.nodes).for_each(|(node, known)| node.leaf = known.leaf);
+    }
+    ModelState::of_trees(spec, state)
+}
+
+/// As [`replay_sealed`], with a choice of the `values`.
+///
+/// # Errors
+/// As [`replay_sealed`].
+#[doc(hidden)]
+pub fn replay_sealed_with(
+    workload: &Workload,
+    code: &FixedPoint,
+    (model, values): (&ModelState, ValueSource<'_>),
+    datasets: &BTreeMap<String, Dataset>,
+) -> Result<ModelState, LearnError> {
+    let (Workload::Boost(spec), Some(known)) = (workload.whole(), model.boost()) else {
+        return Err(LearnError::State);
+    };
+    let (mut state, first) = match workload {
+        Workload::Next(next) => (next.state.clone(), 0),
+        _ => (ModelState::of_trees(spec, known.going_on(spec, &[])), spec.first_round(0)),
     };
     let mut kept = Learners::new();
     for round in first..workload.rounds() {
@@ -74,15 +110,20 @@ pub fn replay_sealed(
         let mut sum = summed(workload, code, &state, &set, datasets, &mut kept)?;
         // Only the first round opens the rows.
         sum.rows *= u64::from(round == 0);
-        if let (Workload::Boost(spec), Some(boost), Some(change)) =
-            (workload.whole(), state.boost(), sum.body.first_mut())
-            && spec.compares_loss_in(boost.round)
-        {
-            let best = model.boost().map_or(0, |model| model.chosen(spec).len());
+        let boost = state.boost().ok_or(LearnError::State)?;
+        if let Some(change) = sum.body.first_mut().filter(|_| spec.compares_loss_in(boost.round)) {
             let l2 = spec.split_rule(boost.count_dropped_bits(spec)).l2;
-            *change = -l2.max(2) * i64::from(boost.grown(spec).0.len() <= best);
+            *change = -l2.max(2) * i64::from(boost.grown(spec).0.len() <= known.chosen(spec).len());
         }
-        let next = state.advance(workload, round, &sum)?;
+        if let ValueSource::Noise(rounds) = values
+            && let Some(noise) = rounds.get(round as usize)
+        {
+            sum.body = boost.reveal(spec, &sum.body, noise);
+        }
+        let mut next = state.advance(workload, round, &sum)?;
+        if matches!(values, ValueSource::Model) && spec.is_blurred() {
+            next = adopt_values(spec, next.boost().ok_or(LearnError::State)?, known);
+        }
         if core::mem::replace(&mut state, next) == state {
             break;
         }

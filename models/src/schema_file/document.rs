@@ -127,7 +127,7 @@ impl SchemaDocument {
         // A further class could fit one row. A party that has seen no fraud yet lists only one of two.
         let (rows, has_two) = (RowSelection::of(workload), job.classes.len() == 2);
         let is_own = |own: RowSelection| rows.covers(&own) && (has_two || own.covers(&rows));
-        if !RowSelection::of_own(own).is_some_and(is_own) {
+        if rows.has_target() && !RowSelection::of_own(own).is_some_and(is_own) {
             return Some(format!(
                 "the job predicts {:?} with the classes {:?}, which are not the target and classes of the party's schema file",
                 job.target, job.classes
@@ -148,12 +148,19 @@ impl SchemaDocument {
         unused.retain(|column| column.role().is_none());
         // A continued training keeps the columns of a model that the party has checked, while the file can grow.
         let (all, is_new) = (unused.len(), workload.find_starting_model().is_none());
+        // A job without a target may count the owner's target like any other column.
+        let target = own.adapted().target.filter(|_| !rows.has_target());
+        let is_target = |column: &&Column| {
+            target.as_ref().is_some_and(|own| name_key(own) == name_key(&column.name))
+        };
         let is_other = |column: &&Column| {
             let at = unused.iter().position(|own| name_key(&own.name) == name_key(&column.name));
+            // A histogram cuts its column into bins of its own.
+            let keeps_kind = is_new && rows.has_target();
             at.map(|at| unused.swap_remove(at).kind)
-                .is_none_or(|own| is_new && !keeps_values_apart(&column.kind, &own))
+                .is_none_or(|own| keeps_kind && !keeps_values_apart(&column.kind, &own))
         };
-        if let Some(other) = job.inputs().find(is_other) {
+        if let Some(other) = job.inputs().filter(|column| !is_target(column)).find(is_other) {
             return Some(format!(
                 "the job reads the column {:?} twice, or not as the party's schema file does",
                 other.name
@@ -161,7 +168,8 @@ impl SchemaDocument {
         }
         unused.retain(|column| !lacks_levels(&column.kind));
         // Rows that are equal in the job's columns are held out together, so a seed could hold out all rows but one.
-        (is_new && 4 * unused.len() > all).then(|| {
+        // Other jobs have noise that hides a row, whatever columns they read.
+        (is_new && workload.is_sealed() && 4 * unused.len() > all).then(|| {
             let names: Vec<&str> = unused.iter().map(|column| column.name.as_str()).collect();
             format!(
                 "the job leaves out more than a quarter of the columns in the party's schema file (to allow that, write \

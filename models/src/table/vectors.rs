@@ -191,6 +191,20 @@ impl VectorFile {
         }
     }
 
+    /// Returns whether the first line names columns, as that of a table does.
+    ///
+    /// # Errors
+    /// As [`VectorFile::next`].
+    pub fn has_names(mut self) -> Result<bool, LearnError> {
+        let VectorReader::Lines(lines) = &mut self.source else { return Ok(false) };
+        loop {
+            match lines.records.next_record().map_err(|fault| fault.within(&self.name))? {
+                Some(record) if record.is_blank() => {}
+                first => return Ok(first.is_some_and(|record| is_header(&record))),
+            }
+        }
+    }
+
     /// The next vector and its place, a line or a row from 1; `None` after the last. Lines of text are whole
     /// numbers, or reals where the job averages them, written as in a table; empty ones, and names above the `first`,
     /// are passed over.

@@ -6,7 +6,9 @@ const FIRST_MARKED: u32 = 1 << 16;
 
 /// Returns whether a version of a table differs in few rows from an earlier one. Such a change
 /// needs companions, and is none.
-pub(crate) const fn is_small_change(version: u32) -> bool {
+#[doc(hidden)]
+#[must_use]
+pub const fn is_small_change(version: u32) -> bool {
     version >= FIRST_MARKED && version % 2 == 1
 }
 

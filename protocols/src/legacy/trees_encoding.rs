@@ -4,7 +4,7 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::ser::SerializeTuple as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::workload::boost::rules::{FIRST_EDITION, SEALED_EDITION};
+use crate::workload::boost::rules::{FIRST_EDITION, LAST_EDITION, SEALED_EDITION};
 use crate::workload::{BoostSpec, RealTarget, Schema, Splits};
 
 /// The fields that jobs of the first edition have, in their order.
@@ -113,9 +113,8 @@ impl<'de> Visitor<'de> for Editions {
             2..=5 => parts.next_element()?.ok_or_else(missing)?,
             _ => return Err(A::Error::custom("unknown rules")),
         };
-        if (later.edition > FIRST_EDITION, later.edition == SEALED_EDITION)
-            != (first.sketch > 1, first.sketch > 3)
-        {
+        let is_sealed = (SEALED_EDITION..=LAST_EDITION).contains(&later.edition);
+        if (later.edition > FIRST_EDITION, is_sealed) != (first.sketch > 1, first.sketch > 3) {
             return Err(A::Error::custom("unknown rules"));
         }
         Ok(BoostSpec {

@@ -12,9 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Name;
 use crate::job::Manifest;
-use crate::legacy::table_version::is_small_change;
 #[doc(hidden)]
-pub use crate::legacy::table_version::number_version;
+pub use crate::legacy::table_version::{is_small_change, number_version};
 use crate::postcard_body;
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;

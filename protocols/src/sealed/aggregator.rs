@@ -4,7 +4,7 @@ use quorate_crypto::kem::{CIPHERTEXT_BYTES, KemSecret};
 use quorate_crypto::keys::{ExchangeKey, Identity};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::{
-    Evaluator, EvaluatorRole, NodeHints, RunSecret, SearchShape, SecretUse,
+    Evaluator, EvaluatorRole, NodeHints, NoiseLots, RunSecret, SearchShape, SecretUse,
 };
 use quorate_crypto::sum::Label;
 use rand_core::CryptoRng;
@@ -131,6 +131,7 @@ impl MaskedSum {
 /// It takes one nonce only. With a second one, a searcher could get two answers under the same masks.
 pub struct AggregatorStart {
     sum: Arc<MaskedSum>,
+    lots: NoiseLots,
     keys: Identity,
     /// What the aggregator has encapsulated to the searcher and the dealer.
     secrets: [KemSecret; 2],
@@ -156,7 +157,8 @@ impl AggregatorStart {
         let dropped_bits = sum.dropped_bits;
         let begin = Begin { label, nodes, candidates, dropped_bits, exchange, ciphertexts, dealer };
         let begin = Signed::sign(begin, identity).signed().clone();
-        Ok((Self { sum, keys, secrets, begin: begin.clone() }, SearchRequest::Begin(begin)))
+        let lots = sum.round.derive_lots(identity, label);
+        Ok((Self { sum, lots, keys, secrets, begin: begin.clone() }, SearchRequest::Begin(begin)))
     }
 
     /// Takes the searcher's answer, and returns the run with its first request, which is for the dealer.
@@ -175,6 +177,7 @@ impl AggregatorStart {
             (self.sum, self.begin, AggregatorHalves { run, words: Vec::new() });
         Ok(AggregatorRun {
             sum,
+            lots: self.lots,
             begin,
             nonce,
             channel,
@@ -191,6 +194,7 @@ impl AggregatorStart {
 /// A run at the aggregator. It lives in memory only, and ends with its first error.
 pub struct AggregatorRun {
     sum: Arc<MaskedSum>,
+    lots: NoiseLots,
     begin: Signed<Begin>,
     nonce: Vec<u8>,
     channel: RunSecret,
@@ -243,8 +247,8 @@ impl AggregatorRun {
                     .ok_or_else(|| malformed("the dealing"))?;
                 let (role, part) =
                     ((EvaluatorRole::Aggregator, &self.seed), (&self.sum.round.shape, self.part));
-                let begun =
-                    Evaluator::new(role, part, (self.sum.shares(), &self.sum.hints), dealing);
+                let inputs = (self.sum.shares(), &self.lots, &*self.sum.hints);
+                let begun = Evaluator::new(role, part, inputs, dealing);
                 (begun.map_err(|_| malformed("the dealing"))?, Vec::new())
             }
         };

@@ -7,7 +7,9 @@ use quorate_crypto::fe::KEY;
 use quorate_crypto::kem::KemSecret;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::search::{self, Evaluator, EvaluatorRole, RunSecret, SearchShape, SecretUse};
+use quorate_crypto::search::{
+    self, Evaluator, EvaluatorRole, NoiseLots, RunSecret, SearchShape, SecretUse,
+};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{KeyedNonce, SchemeError, StepInput, SumContext};
 use rand_chacha::ChaCha20Rng;
@@ -189,6 +191,7 @@ pub struct SearcherRun {
     seed: RunSecret,
     channel: RunSecret,
     shares: Zeroizing<Vec<u64>>,
+    lots: NoiseLots,
     part: u32,
     evaluator: Option<Evaluator>,
     halves: Vec<u64>,
@@ -231,6 +234,7 @@ impl SearcherRun {
         let secret = decapsulate(identity, &begin.ciphertexts[0])?;
         let channel =
             ServerPair::AggregatorAndSearcher.agree((identity, &begin.exchange), &secret, &run)?;
+        let lots = round.derive_lots(identity, set.label);
         let (round, halves) = (set.round, Vec::new());
         Ok((
             Self {
@@ -240,6 +244,7 @@ impl SearcherRun {
                 seed,
                 channel,
                 shares,
+                lots,
                 part: 0,
                 evaluator: None,
                 halves,
@@ -280,8 +285,14 @@ impl SearcherRun {
             .filter(|request| !request.is_empty());
         let request = request.ok_or_else(|| malformed("the step"))?;
         let role = (EvaluatorRole::Searcher, &self.seed);
-        let begun =
-            || Evaluator::new(role, (&self.shape, self.part), (&self.shares, &[]), Vec::new());
+        let begun = || {
+            Evaluator::new(
+                role,
+                (&self.shape, self.part),
+                (&self.shares, &self.lots, &[]),
+                Vec::new(),
+            )
+        };
         let mut evaluator =
             self.evaluator.take().map_or_else(begun, Ok).map_err(|_| malformed("the step"))?;
         let answer = evaluator.answer(&request).map_err(|_| malformed("the step"))?;

@@ -14,8 +14,9 @@ mod round;
 pub use aggregator::{AggregatorHalves, AggregatorRun, AggregatorStart, MaskedSum, RunProgress};
 pub use authority::{OpenedSearch, SearcherRun, deal, make_key};
 pub use messages::{Begin, OpenRun, SearchRequest};
-pub use round::{SealedRound, read_result};
+pub use round::{SealedRound, derive_noise, read_result};
 
+pub use crate::workload::boost::blur::{REACH_WEIGHT, find_reach_cell};
 pub use crate::workload::boost::candidates::{Candidate, draw_candidates};
 pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
 pub use crate::workload::boost::precision::shorten;
@@ -46,10 +47,11 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
         Guarantee { role: "party", learns: "what the aggregator learns." },
     ],
-    utility: "Each tree chooses among about eight thresholds of a column, and its values are rounded. The servers \
-              exchange about 33 requests per round.",
-    leakage: "one winner and three rounded values per node, and the counts with noise. Like every model, the trees can \
-              reveal that a known row was used.",
+    utility: "Each tree chooses among about eight thresholds of a column, and its values are rounded and carry noise. \
+              The servers exchange about 33 requests per round.",
+    leakage: "one exact winner and up to three values with noise per node, and the counts with noise. Repeated trainings \
+              average the noise away, and edition 5 has none in its values. Like every model, the trees can reveal \
+              that a known row was used.",
     assumptions: &[
         "No two of the aggregator, the first authority and the second authority collude. Any two see the histograms.",
         "The servers and the parties follow the protocol. One that cheats can steer the opened bits, but gets no more of them.",
@@ -103,6 +105,10 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
 pub fn has_exact_trees(manifest: &Manifest) -> bool {
     manifest.workload.has_boosted_trees() && !manifest.is_sealed() && !manifest.has_enough_noise()
 }
+
+/// What sealed trees without noise in their values reveal.
+pub const EXACT_VALUES_REVEAL: &str = "these sealed trees have edition 5, whose values carry no noise, so a party that \
+    invents rows can rebuild the others' rows of a rare class, such as frauds";
 
 /// Rejects a job that could reveal single rows of a party's table.
 ///

@@ -11,10 +11,13 @@
 
 use core::ops::Range;
 
-use quorate_crypto::search::{SearchShape, count_node_words};
+use quorate_crypto::keys::Identity;
+use quorate_crypto::search::{NodeNoise, NoiseLots, SearchShape, count_node_words};
+use quorate_crypto::sum::Label;
 
-use crate::checks::{Check, holds};
+use crate::checks::{Check, LaterCheck, holds};
 use crate::job::Manifest;
+use crate::model::ModelState;
 use crate::payload::{CHECK_SLOTS, OpenedSum};
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
@@ -78,11 +81,41 @@ impl SealedRound {
         })
     }
 
+    /// Returns an evaluator's lots for the noise in the values (R8). A change of the validation loss has its own noise.
+    ///
+    /// # Security
+    /// The lots follow from the evaluator's secret key and the label, so every run of a round has the same noise.
+    pub(super) fn derive_lots(&self, evaluator: &Identity, label: Label) -> NoiseLots {
+        let nodes = if self.shape.rule.noise_bits > 0 { self.shape.nodes } else { 0 };
+        let spared = match LaterCheck::ValueNoise.is_disabled() {
+            true => nodes,
+            false => usize::from(self.loss_variance.is_some()),
+        };
+        NoiseLots::derive(&evaluator.derive_seed("quorate/value-noise/1", &label.0), nodes, spared)
+    }
+
     /// Returns the length of the round's result, in bytes.
     #[must_use]
     pub const fn result_bytes(&self) -> u64 {
         8 * (HEAD + self.decisions + self.open) as u64
     }
+}
+
+/// Returns the noise in the values of a round that begins with `state`, given the secret keys of the aggregator and the searcher.
+///
+/// # Errors
+/// As [`SealedRound::of`].
+pub fn derive_noise(
+    manifest: &Manifest,
+    (round, label): (u32, Label),
+    state: &ModelState,
+    evaluators: [&Identity; 2],
+) -> Result<Vec<NodeNoise>, Rejection> {
+    let layout = SealedRound::of(manifest, round, u64::MAX)?;
+    let [own, peer] = evaluators.map(|identity| layout.derive_lots(identity, label));
+    let trees = manifest.workload.find_sealed(round).zip(state.boost());
+    let rule = trees.map(|((spec, _), boost)| spec.split_rule(boost.count_dropped_bits(spec)));
+    Ok(own.combine(&peer, rule.map_or(0, |rule| rule.noise_bits)))
 }
 
 impl Manifest {

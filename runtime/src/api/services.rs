@@ -1,5 +1,6 @@
 //! Who the services are, and what they answer to all.
 
+use quorate_protocols::internal::{LAST_EDITION, SEALED_EDITION};
 use quorate_protocols::job::AuthorityKey;
 use quorate_protocols::wire::Name;
 use serde::{Deserialize, Serialize};
@@ -132,6 +133,19 @@ pub struct ServiceFeatures {
     /// Older services omit it.
     #[serde(default)]
     pub sealed_trees: bool,
+    /// The latest `edition` of sealed trees that the service supports. An aggregator names the latest that its authorities
+    /// support too. Services that omit it support edition 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sealed_edition: Option<u8>,
+}
+
+impl ServiceFeatures {
+    /// Returns the latest edition of sealed trees that both the service and this version support.
+    #[must_use]
+    pub fn find_sealed_edition(&self) -> Option<u8> {
+        let edition = self.sealed_edition.unwrap_or(SEALED_EDITION);
+        self.sealed_trees.then(|| edition.clamp(SEALED_EDITION, LAST_EDITION))
+    }
 }
 
 /// A service's identity with its features.
@@ -150,7 +164,13 @@ pub struct WithFeatures<T> {
 impl<T> WithFeatures<T> {
     /// Adds the features of a service of this version.
     pub const fn current(info: T, sealed_trees: bool) -> Self {
-        Self { info, features: ServiceFeatures { sealed_trees } }
+        Self::with_edition(info, if sealed_trees { Some(LAST_EDITION) } else { None })
+    }
+
+    /// Adds the features of a service that supports sealed trees up to an edition, or none.
+    pub const fn with_edition(info: T, sealed_edition: Option<u8>) -> Self {
+        let sealed_trees = sealed_edition.is_some();
+        Self { info, features: ServiceFeatures { sealed_trees, sealed_edition } }
     }
 }
 

@@ -24,5 +24,5 @@ pub(crate) async fn about(
         authorities: authorities.collect(),
         now_ms: Some(now_ms()),
     });
-    Ok(Json(WithFeatures::current(answer, aggregator.authorities.can_seal())))
+    Ok(Json(WithFeatures::with_edition(answer, aggregator.authorities.find_sealed_edition())))
 }

@@ -17,6 +17,7 @@ use quorate_client::vectors::bulk_info;
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::{SignedSuccession, follow};
+use quorate_protocols::internal::LAST_EDITION;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -101,7 +102,7 @@ pub(crate) struct AuthorityClients {
     urls: Vec<String>,
     known: RwLock<Vec<PinnedEndpoint>>,
     /// Whether each authority supported sealed trees in its last answer, by address.
-    seals: RwLock<HashMap<String, bool>>,
+    seals: RwLock<HashMap<String, Option<u8>>>,
     lists: PartyLists,
     guard: Arc<AccessGuard>,
     http: Connections,
@@ -170,13 +171,13 @@ impl AuthorityClients {
         Err(Rejection::new(Code::Unavailable, why))
     }
 
-    /// Returns whether there are enough authorities for sealed trees, and all support them.
+    /// Returns the latest edition of sealed trees that all authorities support, if there are enough of them.
     ///
     /// An authority that has not answered since this process started counts as a supporter. Otherwise its outage would turn
     /// new jobs into exact trees.
-    pub(crate) fn can_seal(&self) -> bool {
+    pub(crate) fn find_sealed_edition(&self) -> Option<u8> {
         let seals = self.seals.read().unwrap_or_else(PoisonError::into_inner);
-        self.urls.len() > 1 && seals.values().all(|is_supported| *is_supported)
+        seals.values().copied().fold((self.urls.len() > 1).then_some(LAST_EDITION), Ord::min)
     }
 
     /// The connections to authorities.
@@ -276,7 +277,7 @@ impl AuthorityClients {
         self.seals
             .write()
             .unwrap_or_else(PoisonError::into_inner)
-            .insert(url.to_owned(), features.sealed_trees);
+            .insert(url.to_owned(), features.find_sealed_edition());
         let its_now_ms = info.now_ms.take();
         if info.tenant != self.tenant {
             bail!(

@@ -57,7 +57,8 @@ pub(super) async fn create_job(
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
     let authorities = aggregator.authorities.all()?.iter().map(|known| known.info.key()).collect();
-    let job = draft.resolve(Services { can_seal: aggregator.authorities.can_seal() })?;
+    let job =
+        draft.resolve(Services { sealed_edition: aggregator.authorities.find_sealed_edition() })?;
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;
     let (job, kind) = (manifest.hash(), MachineKind::for_manifest(&manifest));

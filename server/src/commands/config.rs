@@ -16,8 +16,9 @@ const ROLES: [&str; 3] = ["authority", "aggregator", "party"];
 /// The command that looks at a role by its settings, of which it needs a few.
 const DOCTOR: &str = "doctor";
 
-/// Switches that new settings files turn on. On the command line they stay off, so that existing scripts keep working.
-const SAFE_SWITCHES: [&str; 1] = ["require-sealed"];
+/// Protections that new settings files turn on. On the command line they stay off, so that existing scripts keep working.
+const SAFE_SETTINGS: [(&str, &str); 2] =
+    [("require-sealed", "true"), ("max-sealed-trainings", "10")];
 
 /// Puts the settings of `--config` into the command line.
 ///
@@ -60,7 +61,7 @@ pub(super) struct InitArgs {
     flags: Vec<OsString>,
 }
 
-/// Prints settings for `--config`: the given flags and the safe switches, and all others as comments.
+/// Prints settings for `--config`: the given flags and the safe settings, and all others as comments.
 pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
     let mut command = of_role(&args.role).no_binary_name(true).subcommand_negates_reqs(false);
     let names: Vec<_> = command.get_arguments().map(|arg| arg.get_id().clone()).collect();
@@ -78,11 +79,11 @@ pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
     for arg in flags(&command) {
         let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
         let name = arg.get_long().unwrap_or_default();
-        let value = given(&matches, arg);
-        let (mark, value) = match &value {
-            Some(value) => ("", value.clone()),
-            None if SAFE_SWITCHES.contains(&name) => ("", example(arg)),
-            None => ("# ", example(arg)),
+        let safe = SAFE_SETTINGS.iter().find(|(key, _)| *key == name);
+        let (mark, value) = match (given(&matches, arg), safe) {
+            (Some(value), _) => ("", value),
+            (None, Some((_, value))) => ("", (*value).to_owned()),
+            (None, None) => ("# ", example(arg)),
         };
         let _ = write!(text, "\n# {}\n{mark}{name} = {value}\n", help.replace('\n', "\n# "));
     }

@@ -19,6 +19,7 @@ mod demo;
 mod external;
 mod files;
 mod glibc;
+mod invented_rows;
 mod invitations;
 mod job_keys;
 mod login;

@@ -70,12 +70,15 @@ fn hash_manifest(request: &str, authorities: u8) -> String {
     };
     let keys = || (1..=authorities).map(key).collect();
     let (verify, salt) = (Identity::from_bytes(&[9; 64]).verify_key(), [7; 16]);
-    let manifest = from_json::<JobFile>(request.as_bytes())
+    let resolve = |services| {
+        let job = from_json::<JobDraft>(request.as_bytes())?.resolve(services)?;
+        job.into_manifest(name("t"), verify, keys(), salt)
+    };
+    let of_file = from_json::<JobFile>(request.as_bytes())
         .and_then(|job| job.into_manifest(name("t"), verify, keys(), salt));
-    let resolved = from_json::<JobDraft>(request.as_bytes())
-        .and_then(|draft| draft.resolve(Services { can_seal: authorities > 1 }))
-        .and_then(|job| job.into_manifest(name("t"), verify, keys(), salt));
-    assert_eq!(resolved, manifest, "{request}");
+    assert_eq!(resolve(Services::current(authorities > 1)), of_file, "{request}");
+    // The records are those of services whose latest sealed trees have edition 5.
+    let manifest = resolve(Services { sealed_edition: (authorities > 1).then_some(5) });
     manifest.map_or_else(|rejection| rejection.code.to_string(), |job| job.hash().to_string())
 }
 

@@ -134,11 +134,11 @@ fn one_authority_gives_exact_trees_and_a_note() {
     assert_eq!((of_file, again), (trees, note));
 }
 
-#[test]
-fn an_authority_that_does_not_name_sealed_trees_prevents_them() {
+/// Starts services of which one authority does not name a `feature`, as an earlier version.
+fn start_without(feature: &str) -> ProcessDeployment {
     let (world, _) = start(|url| {
         let mut about = read_about(url, "authority");
-        about.as_object_mut().unwrap().remove("sealed_trees").unwrap();
+        about.as_object_mut().unwrap().remove(feature).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         std::thread::spawn(move || {
@@ -149,7 +149,22 @@ fn an_authority_that_does_not_name_sealed_trees_prevents_them() {
         });
         format!("http://{address}")
     });
-    assert_trees_stay_exact(&world);
+    world
+}
+
+#[test]
+fn an_authority_that_does_not_name_sealed_trees_prevents_them() {
+    assert_trees_stay_exact(&start_without("sealed_trees"));
+}
+
+#[test]
+fn an_earlier_authority_limits_the_edition() {
+    let world = start_without("sealed_edition");
+    assert_eq!(read_about(&world.aggregator, "aggregator")["sealed_edition"], 5);
+    let file = std::fs::read_to_string(world.path("new.toml")).unwrap();
+    world.write("named.toml", &file.replace("[boost]", "[boost]\nedition = 6"));
+    let error = world.fail("job create named.toml");
+    assert!(error.contains(&format!("cannot seal the trees; {SERVICES_REMEDY}")), "{error}");
 }
 
 #[test]
@@ -197,7 +212,7 @@ fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
     }
 
     let (tuning, tuned, note) = create(&world, &format!("{train} --tune"));
-    assert_eq!((tuned.is_sealed(), tuned.bins, note), (false, trees.bins, None));
+    assert_eq!((tuned.is_sealed(), tuned.bins, note), (false, 64, None));
     run(&tuning);
     world.run(&format!("job result {tuning} --next best.toml"));
     let best = create(&world, "best.toml").1;

@@ -26,7 +26,7 @@ pub(super) fn start() -> Testbed {
             "init party --name {name} --store {name} --data {name}.csv --model {name}.json --authority {first} \
              --authority {second}"
         ));
-        assert!(settings.contains("\nrequire-sealed = true\n"), "{settings}");
+        assert_says(&settings, &["\nrequire-sealed = true\n", "\nmax-sealed-trainings = 10\n"]);
         world.write(&format!("{name}.toml"), &settings);
     }
     world.write("s.toml", &world.run("schema infer bank-0.csv --target fraud"));

@@ -90,14 +90,14 @@ class Aggregator:
             if note:
                 warnings.warn(note, stacklevel=2)
         request = json.dumps(with_old_keys(_settle_bound(spec)))
-        request, note = _core.settle_sealing(request, written, self._can_seal)
+        request, note = _core.settle_sealing(request, written, self._read_features)
         created = self._ask("POST", path, request)
         if note:
             warnings.warn(note, stacklevel=2)
         return str(created["job"])
 
-    def _can_seal(self) -> bool:
-        return bool(self._ask("GET", "/v1/aggregator").get("sealed_trees"))
+    def _read_features(self) -> str:
+        return json.dumps(self._ask("GET", "/v1/aggregator"))
 
     def _create_by_name(self, spec: dict[str, Any]) -> str:
         """Creates a job with `match_names`, or without it if the aggregator rejects only that key."""

@@ -124,8 +124,9 @@ class Party:
     a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the budget, which the store remembers.
     With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
     `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
-    trees or adds noise with an epsilon of at most 10. With `require_verified`, it leaves a job whose totals it cannot
-    verify.
+    trees or adds noise with an epsilon of at most 10. `max_sealed_trainings` limits the sealed trainings until the
+    table changes in at least 300 rows; 10 is advised. With `require_verified`, the party leaves a job whose totals it
+    cannot verify.
 
     `data_set` names the party's rows, such as a month. Each data set has its own privacy budget. With
     `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal
@@ -149,6 +150,7 @@ class Party:
         min_colluders: int = 0,
         require_privacy: bool = False,
         require_sealed: bool = False,
+        max_sealed_trainings: int | None = None,
         require_verified: bool = False,
         max_epsilon: float | None = None,
         data_set: str | None = None,
@@ -169,6 +171,7 @@ class Party:
                 "min_colluders": min_colluders,
                 "require_privacy": require_privacy,
                 "require_sealed": require_sealed,
+                "max_sealed_trainings": max_sealed_trainings,
                 "require_verified": require_verified,
                 "max_epsilon": max_epsilon,
                 "data_set": data_set,

@@ -239,7 +239,7 @@ impl BinnedBlock {
                 }
                 PlanStep::Renew { bundle, level } => {
                     let own = compute_slopes(
-                        spec,
+                        (spec, plan.reach),
                         (*bundle, *level),
                         &self.labels,
                         (&reached, &self.keys),

@@ -69,6 +69,8 @@ pub(super) struct BlockProgress {
 /// The steps of a round.
 pub(super) struct RoundPlan<'a> {
     pub(super) spec: &'a BoostSpec,
+    /// The unit of a numeric target's gradients.
+    pub(super) reach: f64,
     /// The cells of all columns.
     pub(super) columns: &'a [ColumnCells],
     pub(super) descents: BTreeMap<usize, Descent>,
@@ -161,7 +163,8 @@ impl<'a> RoundPlan<'a> {
                 && *bundle >= spec.growing(next).start
                 && spec.slopes_round(*bundle, next) == *round
         });
-        Ok(Self { spec, columns, descents, steps, after: BlockProgress { trained, slopes } })
+        let (reach, after) = (boost.find_reach(spec), BlockProgress { trained, slopes });
+        Ok(Self { spec, reach, columns, descents, steps, after })
     }
 }
 

@@ -12,9 +12,10 @@ pub(super) type RowSlopes = [i32; 2];
 
 /// Returns the slopes of all rows for each output, given their scores by row and output. The lots of rows are drawn from their [`keys`](extend_key).
 ///
-/// The slopes are those of the bundle that begins with tree `iteration`, from `level` on.
+/// The slopes are those of the bundle that begins with tree `iteration`, from `level` on. A number's residual counts in units of
+/// `reach`.
 pub(super) fn compute_slopes(
-    spec: &BoostSpec,
+    (spec, reach): (&BoostSpec, f64),
     (iteration, level): (u32, u32),
     labels: &[u32],
     (scores, keys): (&[i64], &[u64]),
@@ -31,7 +32,7 @@ pub(super) fn compute_slopes(
     let rows = weigh_once(labels).map(|(label, _)| label).enumerate();
     if spec.real.is_some() {
         let of_row = |((row, label), score): (_, &i64)| {
-            let slope = *score as f64 * SCORE_UNIT - real_value(label) / 2.0;
+            let slope = (*score as f64 * SCORE_UNIT - real_value(label) / 2.0) / reach;
             rule.round([slope.clamp(-1.0, 1.0), 1.0], key(row))
         };
         return vec![rows.zip(scores).map(of_row).collect()];

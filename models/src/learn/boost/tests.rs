@@ -1,4 +1,5 @@
 mod blocks;
+mod blurred;
 mod monotone;
 mod roles;
 mod sealed;
@@ -526,7 +527,8 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
                 }
             }
         }
-        let all = slopes::compute_slopes(spec, (bundle, age), &data.labels, (&scores, &keys));
+        let all =
+            slopes::compute_slopes((spec, 1.0), (bundle, age), &data.labels, (&scores, &keys));
         let layout = HistogramLayout::new(spec, &boost.cuts, iteration);
         let mut cells = vec![[0i64; 2]; layout.cells];
         for ((row, own), label) in binned.rows().zip(&all[number % outputs]).zip(&data.labels) {

@@ -1,5 +1,8 @@
 //! Implements the splits that a sealed tree may choose from. Each tree draws a few for each column, because the search costs the
 //! servers the same for every candidate.
+//!
+//! With noise in the values, half of the numeric candidates lie near the splits of earlier trees, which are public anyway. So
+//! the trees home in on a sharp threshold, and a column that matters gets more candidates than a useless one.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +10,8 @@ use rand_chacha::ChaCha20Rng;
 
 use super::noisy_bins::MISSING_CUT;
 use super::trees::{below, seeded};
-use super::{Boost, BoostSpec, BoostTree, tree_columns};
+use super::{Boost, BoostSpec, BoostSplit, BoostTree, Buckets, tree_columns};
+use crate::wire::encode;
 
 /// Candidates of a numeric column.
 const THRESHOLDS: u64 = 8;
@@ -58,8 +62,12 @@ struct ColumnSplits {
     values: u64,
     /// Whether a split at each value can send missing numbers to either side.
     has_missing: bool,
+    /// Otherwise they go where this bin goes.
+    usual_bin: u32,
     /// Number of splits that the tree draws.
     drawn: u64,
+    /// The numbers of the splits that lie near earlier ones.
+    near: BTreeSet<u64>,
 }
 
 impl ColumnSplits {
@@ -67,20 +75,37 @@ impl ColumnSplits {
         self.values * (1 + self.has_missing as u64)
     }
 
-    /// Draws one split from each of [`Self::drawn`] equal ranges.
+    /// Draws one split from each of [`Self::drawn`] equal ranges, and adds those that are [near](Self::near).
     fn draw(&self, rng: &mut ChaCha20Rng) -> impl Iterator<Item = Candidate> {
-        (0..self.drawn).map(|range| {
+        let mut splits = self.near.clone();
+        splits.extend((0..self.drawn).map(|range| {
             let [start, end] = [range, range + 1].map(|at| at * self.count() / self.drawn);
-            let split = start + below(rng, end - start);
+            start + below(rng, end - start)
+        }));
+        splits.into_iter().map(|split| {
             let value = u32::try_from(split >> u8::from(self.has_missing)).unwrap_or(0);
-            let missing_left = !self.is_level && (!self.has_missing || split % 2 == 1);
+            let is_left = if self.has_missing { split % 2 == 1 } else { self.usual_bin <= value };
             Candidate {
                 column: self.column,
                 value: value + u32::from(!self.is_level),
-                missing_left,
+                missing_left: !self.is_level && is_left,
                 is_level: self.is_level,
             }
         })
+    }
+
+    /// Returns whether the column has more thresholds than the tree draws.
+    fn has_more(&self) -> bool {
+        !self.is_level && self.drawn < self.count()
+    }
+
+    /// Draws a split near an `earlier` one. Each octave of distances is about as likely as the next.
+    fn draw_near(&self, earlier: BoostSplit, rng: &mut ChaCha20Rng) -> Option<u64> {
+        let sides = 1 + u64::from(self.has_missing);
+        let from = u64::from(earlier.value.checked_sub(1)?) * sides
+            + u64::from(self.has_missing && earlier.missing_left);
+        let most = 1 << below(rng, (self.count() / 4).max(2).ilog2().into());
+        (from + below(rng, 2 * most + 1)).checked_sub(most).filter(|split| *split < self.count())
     }
 
     /// Chooses among many levels, of which a draw would offer each too rarely for the trees to learn it.
@@ -119,24 +144,70 @@ impl ColumnSplits {
     }
 }
 
+/// Draws a split of a tree. Each level is half as likely as the one above it, because deep splits are more often chance.
+fn draw_split(tree: &BoostTree, rng: &mut ChaCha20Rng) -> Option<BoostSplit> {
+    let mut split = tree.nodes.first()?.split?;
+    while below(rng, 2) == 0 {
+        let child = split.first as usize + usize::from(below(rng, 2) == 0);
+        let Some(deeper) = tree.nodes.get(child)?.split else { break };
+        split = deeper;
+    }
+    Some(split)
+}
+
+/// Moves up to half of each numeric column's candidates near the splits of the `complete` trees.
+fn focus(columns: &mut [ColumnSplits], complete: &[BoostTree], rng: &mut ChaCha20Rng) {
+    // Every second tree may separate the missing values from all others.
+    for own in columns.iter_mut().filter(|own| own.has_missing && own.has_more() && own.drawn > 1) {
+        if below(rng, 2) == 0 {
+            own.near.insert(own.count() - 2);
+            own.drawn -= 1;
+        }
+    }
+    let spare = |own: &ColumnSplits| if own.has_more() { own.drawn / 2 } else { 0 };
+    let (room, mut moved) = (columns.iter().map(spare).sum::<u64>(), 0);
+    for _ in 0..2 * room {
+        let tree = usize::try_from(below(rng, complete.len() as u64)).unwrap_or(0);
+        let earlier = complete.get(tree).and_then(|tree| draw_split(tree, rng));
+        if let Some(earlier) = earlier.filter(|_| moved < room)
+            && let Ok(place) = columns.binary_search_by_key(&earlier.column, |own| own.column)
+            && let Some(own) = columns.get_mut(place).filter(|own| own.has_more())
+            && let Some(split) = own.draw_near(earlier, rng)
+        {
+            moved += u64::from(own.near.insert(split));
+        }
+    }
+    // The columns give up the same share, rounded up.
+    for own in columns {
+        own.drawn -= (spare(own) * moved).div_ceil(room.max(1));
+    }
+}
+
 /// Returns the candidates of a tree, by its number among all trees. Room that a column with few values leaves goes to the others.
 ///
 /// # Security
 /// The cuts carry the authorities' noise and enter the seed, so the creator of a job with a sketch cannot choose the candidates.
 #[must_use]
 pub fn draw_candidates(spec: &BoostSpec, boost: &Boost, tree: usize) -> Vec<Candidate> {
-    let cuts = &boost.cuts;
     let iteration = u32::try_from(tree / spec.outputs()).unwrap_or(u32::MAX);
-    let mut rng =
-        seeded("quorate/boost-candidates/1", spec, &crate::wire::encode(&(tree as u64, cuts)));
-    let (mut cuts, mut columns) = (cuts.iter(), Vec::new());
+    // Finer cuts would take longer to hash than the candidates take to draw.
+    let add_up = |cuts: &Vec<u32>| vec![cuts.iter().copied().fold(0, u32::wrapping_add)];
+    let sums = spec.is_blurred().then(|| Vec::from_iter(boost.cuts.iter().map(add_up)));
+    let noise = sums.as_ref().unwrap_or(&boost.cuts);
+    let mut rng = seeded("quorate/boost-candidates/1", spec, &encode(&(tree as u64, noise)));
+    let (mut cuts, mut columns) = (boost.cuts.iter(), Vec::new());
+    let mut middles = boost.read_landmarks(spec).unwrap_or_default().iter().copied();
     for ((column, levels), is_used) in (0..).zip(spec.features()).zip(tree_columns(spec, iteration))
     {
         let own = if levels.is_some() { &[] } else { cuts.next().map_or(&[][..], Vec::as_slice) };
         let (values, has_missing) =
             (levels.unwrap_or(own.len() as u64), own.last() == Some(&MISSING_CUT));
-        let splits =
-            ColumnSplits { column, is_level: levels.is_some(), values, has_missing, drawn: 0 };
+        let is_level = levels.is_some();
+        // Without a sketch, the centre of the range stands for the median.
+        let centre = || own.partition_point(|cut| *cut <= Buckets::place(0.0)).try_into().ok();
+        let middle = (!is_level && spec.is_blurred()).then(|| middles.next().or_else(centre));
+        let (usual_bin, drawn, near) = (middle.flatten().unwrap_or(0), 0, BTreeSet::new());
+        let splits = ColumnSplits { column, is_level, values, has_missing, usual_bin, drawn, near };
         columns.extend(is_used.then_some(splits));
     }
     let all: u64 = columns.iter().map(ColumnSplits::count).sum();
@@ -157,9 +228,12 @@ pub fn draw_candidates(spec: &BoostSpec, boost: &Boost, tree: usize) -> Vec<Cand
     let mut candidates = Vec::new();
     let complete = spec.growing(spec.first_round(iteration)).start as usize * spec.outputs();
     let complete = boost.trees.get(..complete).unwrap_or_default();
+    if spec.is_blurred() {
+        focus(&mut columns, complete, &mut rng);
+    }
     for own in &columns {
         if own.is_level && allow_levels(own.values) > LEVELS {
-            let seed = crate::wire::encode(&(own.column, &boost.cuts));
+            let seed = encode(&(own.column, noise));
             let mut rng = seeded("quorate/boost-levels/1", spec, &seed);
             candidates.extend(own.choose_levels((complete, iteration), &mut rng));
         } else {

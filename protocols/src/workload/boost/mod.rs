@@ -1,6 +1,7 @@
 //! Boosted trees on tables that have the same columns at all parties.
 
 mod bins;
+pub(crate) mod blur;
 mod bundles;
 pub(crate) mod candidates;
 mod forest;
@@ -112,7 +113,7 @@ pub struct BoostSpec {
     /// one round, which reveals only its leaves. Default: `"best"`.
     #[serde(default)]
     pub splits: Splits,
-    /// Maximum number of bins of a numeric column. Default: `64`. Limits: 3 to 1,024.
+    /// Maximum number of bins of a numeric column. Default: `64`, and `250` for sealed trees. Limits: 3 to 1,024.
     #[serde(default = "defaults::bins")]
     pub bins: u32,
     /// Whether the bins follow the parties' rows. Otherwise they follow the declared range and widen by a constant
@@ -154,7 +155,8 @@ pub struct BoostSpec {
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// Version of the rules for bins, leaves and the order of growth. With 5, the trees are sealed. With 4, four trees begin in every round, and with 3
+    /// Version of the rules for bins, leaves and the order of growth. With 6, the trees are sealed and their values carry noise.
+    /// With 5, they are sealed without that noise. With 4, four trees begin in every round, and with 3
     /// one tree. With 2, trees grow one after another, which parties of earlier versions can do too. Existing jobs and models
     /// keep their version. Default: 4 or 3 in a job file with the scheme `pad`, otherwise 2.
     #[serde(default = "defaults::first_edition")]
@@ -650,10 +652,11 @@ impl Summed for BoostSpec {
     fn tells(&self) -> String {
         if self.is_sealed() {
             return format!(
-                "up to {} trees with rounded values, and counts with noise: of each numeric column without the class, of each \
+                "up to {} trees whose values {}, and counts with noise: of each numeric column without the class, of each \
                  class, and of any validation rows. No histogram is opened, unless two of the aggregator and the first two \
                  authorities collude. Like every model, the trees can reveal that a known row was used",
-                self.trees
+                self.trees,
+                if self.is_blurred() { "carry noise" } else { "are only rounded" }
             );
         }
         format!(

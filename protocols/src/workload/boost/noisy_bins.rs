@@ -2,8 +2,12 @@
 //!
 //! Each of three rounds counts the rows in 256 cells of every numeric column. The first cells are a public grid, and later ones are
 //! narrow where the previous round found rows. Noise is removed from the cumulative counts, where it is small beside the rows.
+//!
+//! Trees with noise in their values also keep *landmarks*: the bin of each numeric column's median, and then a numeric target's
+//! reach. [`Boost`] is released and gains no field, so the landmarks follow its cuts.
 
-use super::{Boost, BoostSpec, Buckets, SCORE_BITS};
+use super::blur::{REACH_CELLS, REACH_WEIGHT, choose_reach};
+use super::{Boost, BoostSpec, Buckets, SCORE_BITS, SIDE_BUCKETS};
 
 /// Number of rounds that count cells.
 pub(super) const ROUNDS: u32 = 3;
@@ -14,13 +18,18 @@ pub const SKETCH_CELLS: usize = 256;
 pub(super) const MISSING_CUT: u32 = (Buckets::COUNT as u32) << 16;
 /// Places between two cuts, at least. A cut much closer to a value could fall on its other side in single precision.
 const GRID: u32 = 128;
+/// Eighths by which the wanted number of bins may exceed the limit.
+const SPARE_STEPS: u32 = 16;
+/// New cuts within one cell from which the cell counts as crowded.
+const CROWDED: usize = 16;
 /// Most that a count can be. Opened words are limited to it, so that no sum of them overflows.
 const MOST_COUNT: i64 = 1 << 33;
 
 /// Returns the variance of one authority's noise. A row adds 1 to a count of each numeric column in each round, so all these counts
 /// together move by at most one deviation.
 pub(super) fn variance(spec: &BoostSpec) -> u64 {
-    (u64::from(ROUNDS) * count_numbers(spec)).max(36)
+    let of_target = if spec.has_reach() { REACH_WEIGHT.pow(2) } else { 0 };
+    (u64::from(ROUNDS) * count_numbers(spec) + of_target).max(36)
 }
 
 fn count_numbers(spec: &BoostSpec) -> u64 {
@@ -28,15 +37,20 @@ fn count_numbers(spec: &BoostSpec) -> u64 {
 }
 
 /// Returns the words of a round: the counts of each numeric column, and in round 0 the rows of each class. A numeric target has its
-/// rows and their sum.
+/// rows and their sum, and in the last round the cells of its reach.
 pub(super) fn count_words(spec: &BoostSpec, round: u32) -> u64 {
-    let totals = if spec.real.is_some() { 2 } else { spec.schema.classes.len() as u64 };
-    count_numbers(spec) * (SKETCH_CELLS as u64 + 1) + if round == 0 { totals } else { 0 }
+    let of_target = match round {
+        0 if spec.real.is_some() => 2,
+        0 => spec.schema.classes.len(),
+        _ if round + 1 == ROUNDS && spec.has_reach() => REACH_CELLS,
+        _ => 0,
+    };
+    count_numbers(spec) * (SKETCH_CELLS as u64 + 1) + of_target as u64
 }
 
 /// Returns the cuts of the first round.
 pub(super) fn even_grid() -> Vec<u32> {
-    divide(&[], &[1])
+    divide(&[], &[1], false)
 }
 
 /// Returns counts that are not negative and have nearly the same cumulative sums: the mean of the least monotone function above
@@ -64,15 +78,27 @@ pub fn remove_noise(counts: &[i64]) -> Vec<i64> {
 }
 
 /// Returns cuts that divide the weight of the cells between `cuts` evenly, as if it were even within a cell.
-fn divide(cuts: &[u32], weights: &[i64]) -> Vec<u32> {
+///
+/// With `is_fine`, the bucket around the centre keeps all its places, so that small values stay apart in a range that a far-off
+/// code has widened.
+fn divide(cuts: &[u32], weights: &[i64], is_fine: bool) -> Vec<u32> {
     let (all, cells) = (weights.iter().sum::<i64>(), SKETCH_CELLS.cast_signed() as i64);
     let (mut found, mut start, mut below, mut next) = (Vec::new(), 0, 0, 1);
     for (end, weight) in cuts.iter().copied().chain([MISSING_CUT]).zip(weights) {
+        let first = found.len();
         while next < cells && next * all < (below + weight) * cells {
             let within = i128::from(end - start) * i128::from(next * all - below * cells)
                 / i128::from(weight * cells);
-            found.push((start + u32::try_from(within).unwrap_or(0)) / GRID * GRID);
+            let place = start + u32::try_from(within).unwrap_or(0);
+            let is_central = is_fine && Buckets::bucket_of(place) == SIDE_BUCKETS as usize;
+            found.push(if is_central { place } else { place / GRID * GRID });
             next += 1;
+        }
+        // Otherwise the rows at either end of a crowded cell would share their next cell with the emptiness beyond it.
+        if let Some([low, .., high]) =
+            found.get_mut(first..).filter(|own| is_fine && own.len() >= CROWDED)
+        {
+            (*low, *high) = (start.max(GRID).min(*low), end.min(MISSING_CUT - GRID).max(*high));
         }
         (start, below) = (end, below + weight);
     }
@@ -112,6 +138,17 @@ fn choose(cuts: &[u32], counts: &[i64], bins: u32, least_rows: i64) -> Vec<u32> 
     found
 }
 
+/// Returns the bin that holds the median, given the `cells` that were counted.
+fn find_middle_bin(cuts: &[u32], (cells, counts): (&[u32], &[i64])) -> u32 {
+    let (rows, mut below) = (counts.iter().sum::<i64>(), 0);
+    let ends = cells.iter().zip(counts).take_while(|(_, count)| {
+        below += **count;
+        2 * below < rows
+    });
+    let bin = ends.last().map_or(0, |(start, _)| cuts.partition_point(|cut| cut <= start));
+    u32::try_from(bin).unwrap_or(0)
+}
+
 /// Returns the score that every row begins with.
 fn find_base(spec: &BoostSpec, totals: &[i64], deviation: f64) -> i64 {
     let rows = |count: i64| (count.min(MOST_COUNT) as f64).max(deviation / 2.0);
@@ -136,18 +173,46 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
     if next.round == 1 {
         next.base = find_base(spec, totals, deviation as f64);
     }
+    let mut landmarks = Vec::new();
     for (cuts, counts) in next.cuts.iter_mut().zip(counts.as_chunks::<{ SKETCH_CELLS + 1 }>().0) {
         let [counts @ .., missing] = counts;
         let counts = remove_noise(counts.get(..=cuts.len()).unwrap_or(counts));
         if next.round == ROUNDS {
             let has_missing = *missing >= 3 * deviation;
-            *cuts = choose(cuts, &counts, spec.bins - u32::from(has_missing), spec.min_rows.into());
+            let bins = spec.bins - u32::from(has_missing);
+            let cells = core::mem::take(cuts);
+            let choose = |bins| choose(&cells, &counts, bins, spec.min_rows.into());
+            // Fine bins are narrower than some cells, and asking for more bins puts the spare ones to use.
+            let larger = (1..=SPARE_STEPS).rev().filter(|_| spec.is_blurred());
+            let mut finer = larger.map(|step| choose(bins + step * bins / 8));
+            *cuts = finer.find(|own| own.len() < bins as usize).unwrap_or_else(|| choose(bins));
+            landmarks.push(find_middle_bin(cuts, (&cells, &counts)));
             cuts.extend(has_missing.then_some(MISSING_CUT));
         } else if counts.iter().any(|count| *count > 0) {
             // Square roots keep cells in the tails, and beside a value that most rows share.
             let weights: Vec<i64> = counts.iter().map(|count| (count << 8).isqrt()).collect();
-            *cuts = divide(cuts, &weights);
+            *cuts = divide(cuts, &weights, spec.is_blurred());
         }
+    }
+    if next.round == ROUNDS && spec.is_blurred() {
+        landmarks.extend(spec.has_reach().then(|| choose_reach(totals, deviation)));
+        next.cuts.push(landmarks);
+    }
+}
+
+impl Boost {
+    /// Returns the landmarks, once the sketches have found them.
+    pub(super) fn read_landmarks(&self, spec: &BoostSpec) -> Option<&[u32]> {
+        self.cuts.get(usize::try_from(count_numbers(spec)).ok()?).map(Vec::as_slice)
+    }
+
+    /// Returns the cuts of the numeric columns, or `None` if the landmarks do not suit `spec`.
+    pub(super) fn read_column_cuts(&self, spec: &BoostSpec) -> Option<&[Vec<u32>]> {
+        if !(spec.is_blurred() && spec.sketch) {
+            return Some(&self.cuts);
+        }
+        let (landmarks, cuts) = self.cuts.split_last()?;
+        (landmarks.len() == cuts.len() + usize::from(spec.has_reach())).then_some(cuts)
     }
 }
 

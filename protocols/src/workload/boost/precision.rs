@@ -5,6 +5,7 @@
 
 use core::ops::RangeInclusive;
 
+use super::blur::NOISE_ROWS;
 use super::{Boost, BoostSpec};
 use crate::job::MAX_PARTIES;
 use crate::payload::SLOPE_BITS;
@@ -31,6 +32,7 @@ impl BoostSpec {
             reason = "a cast saturates"
         )]
         let penalty = (2.0 * self.l2).ceil() as u64;
+        let rows = if self.is_blurred() { rows.max(NOISE_ROWS) } else { rows };
         let largest = self.schema.weigh_rows(rows).saturating_add(penalty);
         let bits = u64::BITS - largest.saturating_sub(1).leading_zeros();
         u8::try_from((bits + SLOPE_BITS).saturating_sub(SUM_BITS)).unwrap_or(u8::MAX)

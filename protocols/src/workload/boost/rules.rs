@@ -11,10 +11,12 @@ pub(super) const SEQUENTIAL_EDITION: u8 = 2;
 pub(super) const STAGGERED_EDITION: u8 = 3;
 /// The latest rules of exact trees; see [`BoostSpec::edition`].
 pub const BOOST_EDITION: u8 = 4;
-/// The rules of sealed trees.
-pub(crate) const SEALED_EDITION: u8 = 5;
+/// The rules of sealed trees whose values are exact up to rounding.
+pub const SEALED_EDITION: u8 = 5;
+/// The rules of sealed trees whose values carry noise.
+pub const BLURRED_EDITION: u8 = 6;
 /// The highest edition that this version knows.
-pub(super) const LAST_EDITION: u8 = SEALED_EDITION;
+pub const LAST_EDITION: u8 = BLURRED_EDITION;
 
 /// The rules that an edition stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +32,9 @@ pub struct TreeRules {
     pub names_trees: bool,
     /// Whether the servers choose the splits on secret shares.
     pub is_sealed: bool,
+    /// Whether sealed values carry noise, a numeric target's gradients are clipped to match it, and
+    /// candidates follow the earlier splits.
+    pub is_blurred: bool,
 }
 
 /// How numbers are cut into bins.
@@ -77,10 +82,11 @@ impl TreeRules {
             SEQUENTIAL_EDITION => (Fine, Bounded, Sequential, true, false),
             STAGGERED_EDITION => (Fine, Bounded, Staggered, true, false),
             BOOST_EDITION => (Fine, Bounded, Bundled, true, false),
-            SEALED_EDITION => (Noisy, Bounded, Bundled, true, true),
+            SEALED_EDITION | BLURRED_EDITION => (Noisy, Bounded, Bundled, true, true),
             _ => (Coarse, Plain, Sequential, false, false),
         };
-        Self { binning, splitting, growth, names_trees, is_sealed }
+        let is_blurred = trees.edition == BLURRED_EDITION;
+        Self { binning, splitting, growth, names_trees, is_sealed, is_blurred }
     }
 }
 

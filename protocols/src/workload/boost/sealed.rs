@@ -5,13 +5,13 @@
 
 use quorate_crypto::fe::pad::Pad;
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::search::{NodeHints, SplitRule, count_node_words, log_steps};
+use quorate_crypto::search::{NodeHints, NodeNoise, SplitRule, count_node_words, log_steps};
 use quorate_crypto::sum::{Ring, SumScheme as _};
 
 use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
 use super::monotone::{Constraints, to_value};
-use super::rules::{SEALED_EDITION, TreeRules};
+use super::rules::{BLURRED_EDITION, SEALED_EDITION, TreeRules};
 use super::splits::{LEAST_ROWS, round_leaf};
 use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep};
 use super::{ModelError, Splits, Workload, WorkloadError, default_rows, noisy_bins, real, within};
@@ -121,10 +121,12 @@ impl BoostSpec {
         TreeRules::of(self).is_sealed
     }
 
-    /// Returns sealed trees with the same settings.
+    /// Returns sealed trees with the same settings. Trees that are not yet sealed get the latest edition, which needs
+    /// services of version 0.6.0.
     #[must_use]
     pub fn into_sealed(self) -> Self {
-        Self { edition: SEALED_EDITION, pair_bits: 0, ..self }
+        let edition = if self.is_sealed() { self.edition } else { BLURRED_EDITION };
+        Self { edition, pair_bits: 0, ..self }
     }
 
     /// Returns exact trees with the same settings.
@@ -139,19 +141,13 @@ impl BoostSpec {
         // The gains of a number depend on its unit, so no minimum suits all of them.
         let gamma = if self.real.is_some() { 0.0 } else { 1.0 };
         // With a larger rate, trees are not bundled, and take four times the rounds.
-        let (trees, depth, learning_rate, l2) = (200, 4, 0.1, 10.0);
-        let (min_rows, column_share, bins) = (20, 1.0, 64);
-        Self {
-            trees,
-            depth,
-            learning_rate,
-            l2,
-            gamma,
-            min_rows,
-            column_share,
-            bins,
-            ..self.into_sealed()
-        }
+        let (trees, depth, learning_rate) = (200, 4, 0.1);
+        let sealed = self.into_sealed();
+        // Without a least gain, the leaves of a number are small, and would consist of noise.
+        let l2 = if sealed.has_reach() { 40.0 } else { 10.0 };
+        // With more bins, a party would need two bytes for a value.
+        let (min_rows, column_share, bins) = (20, 1.0, if sealed.is_blurred() { 250 } else { 64 });
+        Self { trees, depth, learning_rate, l2, gamma, min_rows, column_share, bins, ..sealed }
     }
 
     /// Returns the same trees with the defaults of exact trees in flags, in Python and with `format = 2`. They are more cautious than
@@ -161,7 +157,8 @@ impl BoostSpec {
     pub fn with_exact_defaults(self) -> Self {
         let Self { trees, depth, learning_rate, min_rows, bins, .. } =
             Self::default_for(self.schema.clone());
-        let Self { l2, gamma, .. } = self.clone().with_sealed_defaults();
+        let Self { l2, gamma, .. } =
+            Self { edition: SEALED_EDITION, ..self.clone() }.with_sealed_defaults();
         let column_share = if self.schema.inputs().count() >= 5 { 0.8 } else { 1.0 };
         Self { trees, depth, learning_rate, l2, gamma, min_rows, column_share, bins, ..self }
     }
@@ -255,13 +252,25 @@ impl BoostSpec {
         SplitRule {
             l2: fixed(self.l2).max(1),
             least_weight: fixed(LEAST_ROWS * self.most_curvature()),
-            log_gamma: log_steps(self.gamma / self.score_unit().powi(2) * unit).clamp(-2047, 2047),
+            log_gamma: self.find_log_gamma(dropped_bits, 1.0),
             min_rows: self.min_rows,
             row_bits: (self.bound_parties() * u64::from(self.min_rows)).max(1).ilog2() + 2,
             value_bits,
             value_octaves,
             has_directions: self.is_monotone(),
+            noise_bits: self.count_noise_bits(dropped_bits),
         }
+    }
+
+    /// Returns the logarithm of the least gain, if gradients have the unit `reach`.
+    fn find_log_gamma(&self, dropped_bits: u8, reach: f64) -> i64 {
+        let unit = libm::exp2(f64::from(SLOPE_BITS) - f64::from(dropped_bits));
+        log_steps(self.gamma / (reach * self.score_unit()).powi(2) * unit).clamp(-2047, 2047)
+    }
+
+    /// Returns whether a node of `level` has the sums that its parent's split has opened with noise.
+    const fn knows_value_at(&self, level: u32) -> bool {
+        self.is_blurred() && level > 0 && !self.renews_slopes_at(level)
     }
 
     /// Returns whether a round asks if the newest trees are better than the best ones. Its first node then holds the change of the
@@ -360,6 +369,10 @@ impl Boost {
             .then(|| NodeHints { is_root: true, ..NodeHints::default() });
         let (mut hints, constraints) =
             (Vec::from_iter(comparison), Constraints::new(spec, &self.cuts));
+        // The authorities do not know the reach.
+        let [usual, own] = [1.0, self.find_reach(spec)]
+            .map(|reach| spec.find_log_gamma(self.count_dropped_bits(spec), reach));
+        let gamma_shift = u16::try_from(own - usual).unwrap_or(0);
         for (number, (iteration, level), nodes) in self.list_open_trees(spec) {
             let candidates = draw_candidates(spec, self, number);
             let mut discounts = GainDiscounts::new(spec, iteration, level + 1);
@@ -378,6 +391,8 @@ impl Boost {
                 let columns = candidates.chunk_by(|a, b| a.column == b.column && !a.is_level);
                 hints.push(NodeHints {
                     is_root: node == 0,
+                    is_known: spec.knows_value_at(level),
+                    gamma_shift,
                     discounts: columns.flat_map(&mut of_column).collect(),
                     directions: directions.clone(),
                 });
@@ -386,15 +401,20 @@ impl Boost {
         hints
     }
 
-    /// Returns the result of a search, computed in the clear from the sum of all uploads and without noise.
-    fn reveal(&self, spec: &BoostSpec, sum: &[i64]) -> Vec<i64> {
+    /// Returns the result of a search, computed in the clear from the sum of all uploads. Nodes beyond the list of `noise`
+    /// have none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reveal(&self, spec: &BoostSpec, sum: &[i64], noise: &[NodeNoise]) -> Vec<i64> {
         let rule = spec.split_rule(self.count_dropped_bits(spec));
         let width = count_node_words(spec.count_candidates());
         let size = |words: u64| usize::try_from(words).unwrap_or(0);
         let (nodes, open) =
             sum.split_at(sum.len().saturating_sub(size(spec.count_open(self.round))));
-        let decide =
-            |(node, hints): (_, NodeHints)| rule.decide_vartime(node, &hints).cast_signed();
+        let mut noise = noise.iter().copied();
+        let decide = |(node, hints): (_, NodeHints)| {
+            rule.decide_vartime(node, &hints, noise.next().unwrap_or_default()).cast_signed()
+        };
         let mut words: Vec<i64> =
             nodes.chunks_exact(width).zip(self.list_hints(spec)).map(decide).collect();
         words.resize(size(spec.count_searched_nodes(self.round)), 0);
@@ -411,7 +431,7 @@ impl Boost {
         let (nodes, open) = (spec.count_searched_nodes(self.round), spec.count_open(self.round));
         let got = body.len() as u64;
         if nodes > 0 && got == spec.count_histogram_words(self.round) + open {
-            return self.grow_sealed(spec, &OpenedSum { rows, body: self.reveal(spec, body) });
+            return self.grow_sealed(spec, &OpenedSum { rows, body: self.reveal(spec, body, &[]) });
         } else if got != nodes + open {
             return Err(ModelError::Length { expected: nodes + open, got });
         }
@@ -482,19 +502,25 @@ impl Boost {
         (iteration, level): (u32, u32),
         (winner, steps): (Option<&Candidate>, [f64; 3]),
     ) -> Result<(), ModelError> {
+        let reach = self.find_reach(spec);
         let tree = self.trees.get_mut(number).ok_or(ModelError::NotASum)?;
         let first = u32::try_from(tree.nodes.len()).map_err(|_| ModelError::NotASum)?;
         let found = tree.nodes.get_mut(node as usize).ok_or(ModelError::NotASum)?;
-        let [own, left, right] = steps.map(|step| spec.scale_step(step));
+        let [mut own, left, right] = steps.map(|step| spec.scale_step(reach * step));
+        if spec.knows_value_at(level) {
+            own = to_value(core::mem::take(&mut found.hessian));
+        }
         if node == 0 {
             found.leaf = round_leaf(own);
         }
         let Some(&Candidate { column, value, missing_left, .. }) = winner else { return Ok(()) };
         found.split = Some(BoostSplit { column, value, missing_left, first });
         let (parent, share) = (to_value(found.leaf), spec.share_of_level(iteration, level + 1));
+        let keeps_step = level + 1 < spec.depth && spec.knows_value_at(level + 1);
         let child = |step: f64| BoostNode {
             leaf: round_leaf(parent + share * (step - own)),
-            ..BoostNode::default()
+            hessian: if keeps_step { round_leaf(step) } else { 0 },
+            split: None,
         };
         tree.nodes.extend([left, right].map(child));
         if level + 1 < spec.depth {

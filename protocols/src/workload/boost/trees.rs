@@ -30,7 +30,7 @@ pub struct Boost {
     pub round: u32,
     /// Of each number, where its bins but the first one begin: [places](Buckets::place), in the first
     /// [edition](BoostSpec::edition) buckets. Between the two sketches the cells that the second one counts; empty before
-    /// the first.
+    /// the first. Sealed trees of edition 6 add one list: the bin of each number's median, and a numeric target's reach.
     pub cuts: Vec<Vec<u32>>,
     /// The score that every row begins with, where a sketch tells of the target.
     pub base: i64,
@@ -70,7 +70,7 @@ pub struct BoostNode {
     /// What a row adds to its score here, in units of 2^-[`SCORE_BITS`].
     pub leaf: i64,
     /// Sum of second derivatives, as it was opened. An inner node of a bundled tree has the sum over its children. Sealed
-    /// trees have 0.
+    /// trees have 0, except that a node which is still to be split may keep its opened value here.
     pub hessian: i64,
     /// How it goes on, unless it is a leaf.
     pub split: Option<BoostSplit>,
@@ -478,8 +478,9 @@ impl Boost {
             next as usize == tree.nodes.len()
         };
         let numbers = columns.iter().filter(|levels| levels.is_none()).count();
-        let cuts = self.cuts.len() == numbers
-            && self.cuts.iter().all(|cuts| cuts.len() < spec.bins as usize && cuts.is_sorted());
+        let are_bins = |cuts: &Vec<u32>| cuts.len() < spec.bins as usize && cuts.is_sorted();
+        let cuts = self.read_column_cuts(spec);
+        let cuts = cuts.is_some_and(|cuts| cuts.len() == numbers && cuts.iter().all(are_bins));
         cuts && self.base.unsigned_abs() <= MOST_LEAF
             && trees.len().is_multiple_of(spec.outputs())
             && trees.iter().all(is_tree)

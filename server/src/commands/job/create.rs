@@ -268,10 +268,12 @@ async fn create_job(
     args.settings.training.set_tree_keys(&mut draft)?;
     // Without an answer the creation fails, because a guess could turn sealed trees into exact
     // ones.
-    let can_seal =
-        draft.has_trees() && client.json::<ServiceFeatures>("/v1/aggregator").await?.sealed_trees;
+    let sealed_edition = match draft.has_trees() {
+        true => client.json::<ServiceFeatures>("/v1/aggregator").await?.find_sealed_edition(),
+        false => None,
+    };
     let is_current = draft.has_current_format();
-    let job = draft.resolve(Services { can_seal })?;
+    let job = draft.resolve(Services { sealed_edition })?;
     let has_default_limit = args.train.is_some() && args.settings.training.max_rows.is_none();
     if has_default_limit && job.workload().has_boosted_trees() {
         from_schema::note_row_limit(job.workload().max_table_rows(), job.max_parties(), tell);

@@ -11,6 +11,7 @@ use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
 use quorate_client::internal::{WorseModel, list_table_files};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
 use quorate_protocols::job::Manifest;
+use quorate_protocols::policy::Unit;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::workload::Purpose;
 
@@ -316,9 +317,11 @@ impl Search<'_> {
 
     /// Returns whether a job of vectors would get around `--require-sealed`: it reads row r of a numeric table in round r.
     fn opens_rows(&self, manifest: &Manifest) -> bool {
+        // With the unit `record`, nothing holds a vector to the declared norm.
+        let is_clipped = manifest.privacy.noise().is_some_and(|noise| noise.unit == Unit::Party);
         self.args.require_sealed
             && manifest.workload.vector_len().is_some()
-            && !manifest.hides_records()
+            && !(is_clipped && manifest.hides_records())
             && !self.args.allowed.names_kind(manifest)
     }
 

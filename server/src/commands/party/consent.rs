@@ -67,6 +67,10 @@ impl Allowed {
         self.allow_job.contains(&WorkloadKind::from(&manifest.workload))
     }
 
+    pub(super) fn list_kinds(&self) -> Vec<WorkloadKind> {
+        self.allow_job.clone()
+    }
+
     /// Why a job is outside of what is allowed; empty if it is not.
     fn outside(&self, manifest: &Manifest, me: &Name, begun: usize) -> Vec<String> {
         let (kind, floor) = (WorkloadKind::from(&manifest.workload), manifest.floor());

@@ -247,10 +247,15 @@ struct Participation {
     require_privacy: bool,
     /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse
     /// enough, or adds noise with an epsilon of at most 10. This includes exact statistics,
-    /// evaluations and audits. With --auto-join, sums and averages also need --allow-job. With
-    /// --schema, sealed trees must keep to the target, classes and columns of that file.
+    /// evaluations and audits. Sums and averages of a table's rows need --allow-job. With --schema,
+    /// every job must keep to the target, classes and columns of that file.
     #[arg(long)]
     require_sealed: bool,
+    /// Maximum number of sealed trainings until the table changes in at least 300 rows. Many
+    /// trainings average their noise away. A training counts once for every 3,200 leaves. With a
+    /// limit, the party also rejects new trainings of edition 5. Without one, it warns after 10.
+    #[arg(long, value_name = "N")]
+    max_sealed_trainings: Option<u32>,
     /// Rejection of every total that the party cannot verify, instead of a warning. Sealed trees,
     /// vertical and payments jobs, and the schemes secagg-plus, elgamal and paillier have no
     /// verified totals.
@@ -453,6 +458,8 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
     let party = Party::connect_with(config, &how).await.context("cannot connect")?;
     party.set_seen_alone(args.seen_alone);
     party.require_sealed(args.require_sealed);
+    party.limit_sealed_trainings(args.max_sealed_trainings);
+    party.allow_vectors(args.allowed.list_kinds());
     party.require_verified(args.require_verified);
     if let Some(file) = &args.schema {
         party.pin_own_schema(SchemaDocument::read(file)?);

@@ -6,9 +6,10 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 
+use quorate_client::launcher::value_noise::SealedCourse;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::plaintext_reference::replay_sealed;
+use quorate_client::learn::plaintext_reference::{ValueSource, replay_sealed, replay_sealed_with};
 use quorate_client::table::Table;
 use quorate_protocols::workload::Workload;
 use quorate_tests::testbed::{PATIENCE, Testbed};
@@ -108,7 +109,7 @@ fn start_training(world: &mut Testbed, authorities: &[String; 2], flags: &str) {
     }
 }
 
-/// Returns the model, which must be that of a training in the clear.
+/// Returns the model, which must be that of a training in the clear with the noise that follows from the servers' keys.
 fn finish_training(world: &mut Testbed) -> ModelFile {
     BANKS.into_iter().for_each(|bank| world.ends(bank));
     let model = ModelFile::read(&world.path("north.json")).unwrap();
@@ -119,10 +120,22 @@ fn finish_training(world: &mut Testbed) -> ModelFile {
             Dataset::of_job(&table, &model.workload, &Vec::from_iter(0..table.rows())).unwrap().0,
         )
     };
-    let expected =
-        replay_sealed(&model.workload, &model.code, &model.state, &BTreeMap::from(BANKS.map(read)))
-            .unwrap();
-    assert_eq!((model.workload.is_sealed(), model.hash()), (true, expected.hash()));
+    let tables = BTreeMap::from(BANKS.map(read));
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let rounds = SealedCourse::fetch(world.aggregator_url.as_deref().unwrap(), model.job);
+    let rounds = runtime.block_on(rounds).unwrap();
+    world.kill_all();
+    let stores = ["agg", "auth-1"].map(|name| world.path(name));
+    let noise = runtime.block_on(rounds.read_noise(stores)).unwrap();
+    let replay = |noise| {
+        let known = (&model.state, ValueSource::Noise(noise));
+        replay_sealed_with(&model.workload, &model.code, known, &tables).unwrap().hash()
+    };
+    assert_eq!(model.hash(), replay(&noise));
+    assert_ne!(model.hash(), replay(&[]));
+    // Without the keys, an auditor still finds every split again.
+    let audited = replay_sealed(&model.workload, &model.code, &model.state, &tables).unwrap();
+    assert_eq!(model.hash(), audited.hash());
     model
 }
 
@@ -175,7 +188,8 @@ fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_s
     let trees = &model.state.boost().unwrap().trees;
     assert_eq!(trees.len(), 24);
     assert!(trees.iter().all(|tree| tree.nodes.len() > 1));
-    let facts = crate::fetch(&authorities[0], "GET", "/v1/facts?after=0", "").unwrap();
+    let searcher = world.authority("auth-1").serve();
+    let facts = crate::fetch(&searcher, "GET", "/v1/facts?after=0", "").unwrap();
     let facts: Vec<serde_json::Value> = serde_json::from_str(&facts).unwrap();
     let opened = facts.iter().filter(|fact| fact["predicate"] == "search.opened");
     let rounds: Vec<u64> = opened.map(|fact| fact["body"]["round"].as_u64().unwrap()).collect();

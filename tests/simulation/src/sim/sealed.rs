@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use quorate_crypto::kem::CIPHERTEXT_BYTES;
 use quorate_crypto::keys::Identity;
-use quorate_crypto::search::NodeHints;
+use quorate_crypto::search::{NodeHints, NodeNoise};
 use quorate_crypto::sum::Label;
-use quorate_protocols::checks::Check;
+use quorate_protocols::checks::{Check, LaterCheck};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::encapsulation::EncapsulationKey;
@@ -37,6 +37,10 @@ pub const CHECKS: [(Check, Scenario); 9] = [
     (Check::Signature, a_run_of_an_outsider),
     (Check::Signature, a_key_of_the_aggregator_as_the_dealers),
 ];
+
+/// The same for the later checks.
+pub const LATER_CHECKS: [(LaterCheck, Scenario); 1] =
+    [(LaterCheck::ValueNoise, exact_equations_from_the_values)];
 
 fn text(rejection: Rejection) -> String {
     rejection.to_string()
@@ -123,6 +127,28 @@ impl SearchStage {
         sums
     }
 
+    /// Returns the noise of the round, which takes the keys of two servers.
+    fn find_noise(&self) -> Vec<NodeNoise> {
+        let Lab { manifest, aggregator, authorities, .. } = &self.honest.lab;
+        let keys = [aggregator, &authorities[0].identity];
+        sealed::derive_noise(manifest, (0, self.label), &self.honest.model, keys)
+            .expect("a round of sealed trees")
+    }
+
+    /// Returns the values of the roots with this noise. They do not depend on the discounts.
+    fn decide_values(&self, noise: &[NodeNoise]) -> Vec<u64> {
+        let Workload::Boost(spec) = &self.honest.lab.manifest.workload else {
+            unreachable!("sealed trees")
+        };
+        let sums = Vec::from_iter(self.add_in_the_clear().into_iter().map(u64::cast_signed));
+        let (rule, hints) =
+            (spec.split_rule(spec.pair_bits), NodeHints { is_root: true, ..NodeHints::default() });
+        let nodes = sums.chunks(sums.len() / 4).zip(noise);
+        read_values(&Vec::from_iter(
+            nodes.map(|(node, own)| rule.decide_vartime(node, &hints, *own)),
+        ))
+    }
+
     /// Answers a request as the authorities' route does.
     fn ask(&mut self, request: SearchRequest) -> Result<Vec<u8>, Rejection> {
         let (jobs, keys) = (&self.honest.authorities, &self.honest.lab.authorities);
@@ -202,6 +228,26 @@ impl SearchStage {
     }
 }
 
+/// Returns whether each node splits, and its own value.
+fn read_values(words: &[u64]) -> Vec<u64> {
+    words.iter().map(|word| word & 0x7f).collect()
+}
+
+/// A member reads each value as an equation over the rows. It also averages two runs, which a
+/// searcher with a restored store would open.
+fn exact_equations_from_the_values() -> Result<(), String> {
+    let mut stage = SearchStage::new()?;
+    let first = stage.search_and_open().map_err(text)?;
+    stage.opened = None;
+    if stage.search_and_open().map_err(text)? != first {
+        return Err("a second run of the round draws other noise".into());
+    }
+    match read_values(&first) == stage.decide_values(&[[0; 3]; 4]) {
+        true => Err("the opened values are exact".into()),
+        false => Ok(()),
+    }
+}
+
 /// The aggregator subtracts all keys that it can get, and looks for the sums of the nodes.
 fn a_histogram_from_the_keys() -> Result<(), String> {
     let stage = SearchStage::new()?;
@@ -257,15 +303,7 @@ fn two_results_of_one_round() -> Result<(), String> {
     stage.search(9).map_err(text)?;
     expect(stage.run.take().expect("a run").open(None), Code::OutOfOrder)?;
     let words = stage.search_and_open().map_err(text)?;
-    let Workload::Boost(spec) = &stage.honest.lab.manifest.workload else {
-        unreachable!("sealed trees")
-    };
-    // The values of the roots do not depend on the discounts.
-    let sums: Vec<i64> = stage.add_in_the_clear().into_iter().map(u64::cast_signed).collect();
-    let (rule, hints) =
-        (spec.split_rule(spec.pair_bits), NodeHints { is_root: true, ..NodeHints::default() });
-    let expected = sums.chunks(sums.len() / 4).map(|node| rule.decide_vartime(node, &hints) & 0x7f);
-    if !expected.eq(words.iter().map(|word| word & 0x7f)) {
+    if read_values(&words) != stage.decide_values(&stage.find_noise()) {
         return Err("an honest run opens other words than the rule".into());
     }
     expect(stage.search_and_open(), Code::Released)

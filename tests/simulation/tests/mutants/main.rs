@@ -7,7 +7,7 @@ mod model;
 use std::panic::catch_unwind;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use quorate_protocols::checks::{Check, disable};
+use quorate_protocols::checks::{Check, LaterCheck, disable};
 use quorate_simulation::sim::{bound, masked, scenario, sealed, sweep, totals};
 
 use model::{Bound, Invariant, search};
@@ -91,6 +91,14 @@ fn no_check_can_be_removed_unnoticed() {
         assert_eq!(attack(), Ok(()), "{check:?}: the check did not come back");
     }
     assert!(survivors.is_empty(), "nothing notices the loss of {survivors:?}");
+    assert_eq!(sealed::LATER_CHECKS.map(|(check, _)| check), LaterCheck::ALL);
+    for (check, attack) in sealed::LATER_CHECKS {
+        assert_eq!(attack(), Ok(()), "{check:?}: the attack succeeds with all checks on");
+        check.disable();
+        let seen = attack();
+        disable(None);
+        assert!(seen.is_err(), "nothing notices the loss of {check:?}");
+    }
     for (check, attack) in quorate_simulation::vertical::trees::attacks::ATTACKS {
         disable(Some(check));
         let seen = attack();

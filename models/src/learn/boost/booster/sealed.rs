@@ -5,7 +5,9 @@ use std::collections::HashMap;
 use quorate_crypto::search::count_node_words;
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::SLOPE_BITS;
-use quorate_protocols::sealed::{Candidate, LOSS_CLIP, SKETCH_CELLS, draw_candidates, shorten};
+use quorate_protocols::sealed::{
+    Candidate, LOSS_CLIP, REACH_WEIGHT, SKETCH_CELLS, draw_candidates, find_reach_cell, shorten,
+};
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout};
 
 use super::super::super::LearnError;
@@ -148,7 +150,7 @@ impl Booster {
         Ok(body)
     }
 
-    /// Counts the rows in the cells of each numeric column, whatever their class, and then the totals if `len` words have room for them.
+    /// Counts the rows in the cells of each numeric column, whatever their class, and then the words of the target up to `len`.
     fn count_cells(
         &mut self,
         (spec, rows): (&BoostSpec, BlockSource<'_>),
@@ -168,8 +170,16 @@ impl Booster {
                 }
             })?;
             for (label, weight) in block.weigh_labels(held_out).map(to_share(spec)) {
-                let class = if spec.real.is_some() { 0 } else { label as usize };
-                words[of_cells..len].get_mut(class).into_iter().for_each(|rows| *rows += weight);
+                let (cell, factor) = match (spec.real, boost.round) {
+                    (None, _) => (label as usize, 1),
+                    (_, 0) => (0, 1),
+                    _ => (
+                        find_reach_cell(boost, real_value(label) / 2.0),
+                        REACH_WEIGHT.cast_signed(),
+                    ),
+                };
+                let cell = words[of_cells..len].get_mut(cell);
+                cell.into_iter().for_each(|rows| *rows += factor * weight);
                 words[len] += weigh(to_fixed(real_value(label)), weight);
             }
             Ok(())

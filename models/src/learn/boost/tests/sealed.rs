@@ -85,7 +85,9 @@ fn check_uploads(spec: &BoostSpec, all: &Dataset) {
                     add(&|row| split.child(row[column].into(), rows.bins[column]) == 0);
                 expected.extend([g, h, rule.pack_rows(left, all[2] - left)]);
             }
-            expected.resize(width, 0);
+            while expected.len() < width {
+                expected.extend([0, 0, rule.pack_rows(0, all[2])]);
+            }
             assert_eq!(words, expected, "tree {number}, node {node}");
             checked += 1;
         }

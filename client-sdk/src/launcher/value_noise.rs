@@ -1,0 +1,69 @@
+//! Recomputes the noise in the values of sealed trees, for a reference in the clear.
+//!
+//! That takes the secret keys of two servers, which only a demo or a test has on one machine.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use quorate_crypto::search::NodeNoise;
+use quorate_crypto::sum::Label;
+use quorate_protocols::job::Manifest;
+use quorate_protocols::model::ModelState;
+use quorate_protocols::sealed::derive_noise;
+use quorate_runtime::internal::inspect_store;
+
+use super::job::AggregatorClient;
+use crate::api::Hex32;
+use crate::identity::StoredIdentity;
+use crate::store::StoreOptions;
+
+/// The noise of each node in each round.
+pub type ValueNoise = Vec<Vec<NodeNoise>>;
+
+async fn load_keys(store: &Path, role: &str) -> anyhow::Result<StoredIdentity> {
+    let opened = inspect_store(store, &StoreOptions::default()).await?;
+    let keys = StoredIdentity::load(&opened, role).await?;
+    keys.with_context(|| format!("{} is not the store of an {role}", store.display()))
+}
+
+/// The opened rounds of a job of sealed trees.
+#[derive(Debug)]
+pub struct SealedCourse {
+    manifest: Manifest,
+    /// The label of each round, and the model before it.
+    rounds: Vec<(Label, ModelState)>,
+}
+
+impl SealedCourse {
+    /// Asks an aggregator for the rounds of a job.
+    ///
+    /// # Errors
+    /// If the job cannot be followed.
+    pub async fn fetch(aggregator: &str, job: Hex32) -> anyhow::Result<Self> {
+        let mut followed = AggregatorClient::at(aggregator)?.follow(job).await?;
+        let (mut rounds, mut state) = (Vec::new(), followed.state().clone());
+        loop {
+            let opened = followed.opened().await?;
+            if opened.is_empty() {
+                return Ok(Self { manifest: followed.manifest().clone(), rounds });
+            }
+            for round in opened {
+                rounds.push((round.record.label, std::mem::replace(&mut state, round.state)));
+            }
+        }
+    }
+
+    /// Returns the noise of the rounds, given the stores of the stopped aggregator and searcher.
+    ///
+    /// # Errors
+    /// If a store cannot be read.
+    pub async fn read_noise(&self, stores: [PathBuf; 2]) -> anyhow::Result<ValueNoise> {
+        let own = load_keys(&stores[0], "aggregator").await?;
+        let searcher = load_keys(&stores[1], "authority").await?;
+        let keys = [&*own.identity, &*searcher.identity];
+        let of_round = |(round, (label, state)): (u32, &(Label, ModelState))| {
+            Ok(derive_noise(&self.manifest, (round, *label), state, keys)?)
+        };
+        (0..).zip(&self.rounds).map(of_round).collect()
+    }
+}

@@ -1,0 +1,58 @@
+//! Implements the owner's limit on sealed trainings, whose noise averages out over many of them.
+//!
+//! The count follows from the [history](super::history) of the data set, which forgets a job once
+//! every authority confirms that it has opened nothing.
+
+use quorate_models::internal::Remark;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::round::party::PartyJob;
+use quorate_protocols::stored::Stored as _;
+
+use super::TableMemory;
+use crate::party::{MACHINE, PartyError};
+
+/// The number of trainings that `docs/leakage.md` measures.
+const SAFE_TRAININGS: u32 = 10;
+
+impl TableMemory {
+    /// Checks a job that counts `own` times, after the `earlier` sealed jobs on its table. Returns
+    /// a warning if there are many, and no limit.
+    pub(super) async fn check_trainings(
+        &self,
+        earlier: &[&str],
+        own: u64,
+    ) -> anyhow::Result<Option<Remark>> {
+        if own == 0 {
+            return Ok(None);
+        }
+        let mut spent = 0;
+        for job in earlier {
+            spent += match self.store.load_machine(MACHINE, job).await? {
+                Some((_, state)) => {
+                    PartyJob::from_state(&state)?.manifest().workload.count_sealed_trainings()
+                }
+                None => 1,
+            };
+        }
+        let most = self.most_trainings.unwrap_or(SAFE_TRAININGS);
+        if spent + own <= u64::from(most) {
+            return Ok(None);
+        }
+        let count = format!(
+            "data set {} has had {spent} sealed trainings since its last large change, and this job \
+             counts as {own} (one for every 3,200 leaves)",
+            self.data_set
+        );
+        let risk = "Many trainings average their noise away, so that a party who invents rows can \
+                    rebuild your rare rows";
+        if self.most_trainings.is_none() {
+            let text = format!("{count}. {risk}; set --max-sealed-trainings {SAFE_TRAININGS}");
+            return Ok(Some(Remark::warning(text)));
+        }
+        let why = format!(
+            "{count}, but --max-sealed-trainings is {most}. {risk}. Wait until 300 rows with a label \
+             are added or removed, ask for fewer leaves, or raise the limit"
+        );
+        Err(PartyError::from(Rejection::new(Code::BudgetSpent, why)).into())
+    }
+}

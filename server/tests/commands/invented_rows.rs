@@ -1,0 +1,150 @@
+//! Tests what keeps a member from averaging the noise of sealed trees away, or going around it.
+
+use quorate_tests::testbed::{Testbed, wait_until};
+
+use super::sealed_models::{BANKS, assert_says, create, run_loudly, start};
+
+const TRAIN: &str = "--train s.toml --parties 3";
+/// One round of trees, which has few leaves.
+const SHORT: &str = "--rounds 2 --depth 1";
+
+fn train(world: &mut Testbed, job: &str) {
+    for name in BANKS {
+        world.start(name, &format!("party --config {name}.toml --job {job}"));
+    }
+    BANKS.into_iter().for_each(|name| world.ends(name));
+}
+
+/// Returns the command by which the first bank checks a new job.
+fn check_new(world: &Testbed, flags: &str) -> String {
+    format!("party --config bank-0.toml --check --job {}", create(world, flags))
+}
+
+/// Replaces a setting of the first bank.
+fn change_setting(world: &Testbed, from: &str, to: &str) {
+    let settings = std::fs::read_to_string(world.path("bank-0.toml")).unwrap();
+    assert!(settings.contains(from), "{settings}");
+    world.write("bank-0.toml", &settings.replace(from, to));
+}
+
+fn add_rows(world: &Testbed, name: &str, rows: std::ops::Range<usize>) {
+    let table = std::fs::read_to_string(world.path(&format!("{name}.csv"))).unwrap();
+    let added: String = rows.map(|row| format!("{}.5,web,no\n", row % 700)).collect();
+    world.write(&format!("{name}.csv"), &(table + &added));
+}
+
+#[test]
+fn a_bank_limits_its_trainings_until_its_table_changes_much() {
+    let mut world = start();
+    change_setting(&world, "max-sealed-trainings = 10", "max-sealed-trainings = 2");
+    let (short, limit) = (format!("{TRAIN} {SHORT}"), "--max-sealed-trainings is 2");
+
+    // The others never come, so this attempt opens nothing.
+    let void = create(&world, &short);
+    world.start("early", &format!("party --config bank-0.toml --job {void}"));
+    wait_until("the bank to join", || world.log("agg").contains("party.joined"));
+    world.run(&format!("job cancel {void}"));
+    world.exits("early");
+
+    let first = create(&world, &short);
+    train(&mut world, &first);
+    world.run(&check_new(&world, TRAIN));
+    world.run(&check_new(&world, "--from bank-0.json --rounds 1600"));
+    for flags in [&format!("{TRAIN} --rounds 201"), "--from bank-0.json --rounds 1601"] {
+        let refused = world.fail(&check_new(&world, flags));
+        assert_says(&refused, &["has had 1 sealed", "counts as 2", limit]);
+    }
+    let second = create(&world, "--from bank-0.json --rounds 2");
+    train(&mut world, &second);
+    // A job that the bank has finished still returns its model.
+    world.run(&format!("party --config bank-0.toml --job {second}"));
+    let third = create(&world, &short);
+    let refused = world.fail(&format!("party --config bank-0.toml --job {third}"));
+    assert_says(&refused, &["BUDGET_SPENT", "has had 2 sealed", limit]);
+
+    let old = std::fs::read_to_string(world.path("bank-0.csv")).unwrap();
+    add_rows(&world, "bank-0", 0..100);
+    assert_says(&world.fail(&(check_new(&world, &short) + " --seen-alone")), &[limit]);
+    world.write("bank-0.csv", &old);
+    BANKS.into_iter().for_each(|name| add_rows(&world, name, 0..600));
+    let changed = create(&world, &short);
+    train(&mut world, &changed);
+    world.run(&check_new(&world, &short));
+
+    // A return to the earlier table is no change, and without a limit the bank only warns.
+    world.write("bank-0.csv", &old);
+    assert_says(&world.fail(&check_new(&world, &short)), &["has had 3 sealed", limit]);
+    change_setting(&world, "max-sealed-trainings = 2", "");
+    change_setting(&world, "require-sealed = true", "");
+    let warning = "set --max-sealed-trainings 10";
+    let [few, many] = [1400, 1401].map(|trees| format!("{TRAIN} --rounds {trees}"));
+    assert!(!run_loudly(&world, &check_new(&world, &few)).contains(warning));
+    assert_says(&run_loudly(&world, &check_new(&world, &many)), &["counts as 8", warning]);
+}
+
+#[test]
+fn a_bank_with_a_limit_finishes_a_training_without_noise_but_joins_no_other() {
+    let mut world = start();
+    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
+    let head = "format = 2\ntitle = 'old'\nmax_parties = 3\nquorum = 3";
+    let trees = "edition = 5\ntrees = 2\ndepth = 1";
+    world.write("old.toml", &format!("{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"));
+    let (job, risk) = (create(&world, "old.toml"), "whose values carry no noise");
+    assert_says(&run_loudly(&world, "job create old.toml"), &[risk, "without naming an edition"]);
+    for name in BANKS {
+        let settings = std::fs::read_to_string(world.path(&format!("{name}.toml"))).unwrap();
+        world.write("lax.toml", &settings.replace("max-sealed-trainings = 10", ""));
+        world.start("lax", &format!("party --config lax.toml --job {job}"));
+        wait_until("the warning", || world.log("lax").contains(risk));
+        world.kill("lax");
+        std::fs::remove_file(world.log_path("lax")).unwrap();
+    }
+    train(&mut world, &job);
+    for flags in ["old.toml", "--from bank-0.json --rounds 2"] {
+        let refused = world.fail(&check_new(&world, flags));
+        assert_says(&refused, &["MANIFEST_BELOW_MINIMA: this party limits", risk]);
+    }
+}
+
+#[test]
+fn noise_lets_no_job_past_the_schema_file_or_into_single_rows() {
+    let mut world = start();
+    let head = "format = 2\ntitle = 'noisy'\nmax_parties = 3\nquorum = 3";
+    let privacy = "privacy = { data_set = 'd', epsilon = 1.0 }";
+    let trees = |target: &str, range: &str| {
+        let column = format!("{{ name = 'amount', kind.numeric = {{ {range} }} }}");
+        format!("[boost.schema]\n{target}\ncolumns = [{column}]")
+    };
+    let (fraud, whole) = ("target = 'fraud'\nclasses = ['no', 'yes']", "min = 0, max = 1024");
+    let channel = "target = 'channel'\nclasses = ['web', 'shop']";
+    for (table, fault) in [
+        ("histogram = { column = 'amount', edges = [100, 500] }".to_owned(), None),
+        ("histogram = { column = 'fraud', levels = ['yes'] }".to_owned(), None),
+        ("histogram = { column = 'name', levels = ['a'] }".to_owned(), Some("column \"name\"")),
+        (trees(fraud, whole), None),
+        (trees(fraud, "min = 36, max = 38"), Some("\"amount\" twice, or not as")),
+        (trees(channel, whole), Some("not the target")),
+    ] {
+        world.write("noisy.toml", &format!("{head}\n{privacy}\n{table}"));
+        let check = check_new(&world, "noisy.toml") + " --schema s.toml";
+        match fault {
+            None => drop(world.run(&check)),
+            Some(fault) => assert_says(&world.fail(&check), &["requires sealing", fault]),
+        }
+    }
+
+    let privacy = "privacy = { data_set = 'd', epsilon = 1.0, clip = 0.001 }";
+    world.write("sum.toml", &format!("{head}\n{privacy}\nsum = {{ dim = 3, max_abs = 1000 }}"));
+    world.write("table.csv", "amount,channel,fraud\n1,2,0\n");
+    world.write("vectors.csv", "1,2,0\n");
+    let (check, refusal) = (check_new(&world, "sum.toml"), "would sum single rows");
+    for flags in ["--data table.csv", "--data vectors.csv --schema s.toml"] {
+        assert_says(&world.fail(&format!("{check} {flags}")), &[refusal]);
+        world.run(&format!("{check} {flags} --allow-job sum"));
+    }
+    world.run(&format!("{check} --data vectors.csv"));
+    world.start("any", "party --config bank-1.toml --data vectors.csv --auto-join");
+    wait_until("the sum to be skipped", || world.log("any").contains(refusal));
+    let titled = "party --config bank-0.toml --data table.csv --job-title noisy";
+    assert_says(&world.fail(titled), &[refusal]);
+}
