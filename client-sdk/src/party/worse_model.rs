@@ -4,6 +4,9 @@
 //! rows, and the party no longer knows which. So the new model must also lose to a *reference* that cannot memorise: small trees
 //! that score each row without having seen it.
 //!
+//! With a few dozen rare rows, the reference is itself poor, and no model loses to it by three standard errors. But two models
+//! of one kind memorise alike, so between these it is enough that the new one has lost most of the lead over the reference.
+//!
 //! # Security
 //! Nothing is sent, and the work is the same for both verdicts, because others can see when the party asks for its next job.
 
@@ -31,6 +34,10 @@ const MARGIN: f64 = 1.1;
 const STANDARD_ERRORS: f64 = 3.0;
 /// Loss that is added to these. A standard error knows nothing of the rare cases that a small table happens to lack.
 const UNSEEN_LOSS: f64 = 15.0;
+/// Share of its predecessor's lead over the reference that a model of the same kind must keep.
+const KEPT_LEAD: f64 = 0.4;
+/// Loss by which two models of the same kind can differ through two or three rare rows.
+const CHANCE_LOSS: f64 = 5.0;
 /// Lower probabilities count as this one, so that no single row decides.
 const LEAST_PROBABILITY: f64 = 1e-6;
 /// Of a larger table, evenly spaced rows are compared.
@@ -173,7 +180,16 @@ fn find_regression(
     let Ok(old_rows) = read_all_rows(table, &old.workload) else {
         return compare_with_reference(new, &new_rows.counted());
     };
-    let validation = list_validation_rows([old, new], &new_rows, party)?;
+    let [old_settings, settings] =
+        [old, new].map(|model| serde_json::to_value(&model.workload).map(keep_settings).ok());
+    let has_same_settings = old_settings == settings;
+    // With equal settings, the validation rows would favour `old`, which may have seen them.
+    let validation = match has_same_settings {
+        true => HashSet::new(),
+        false => list_validation_rows(new, &new_rows, party)?,
+    };
+    let is_same_kind = old.workload.is_sealed() && new.workload.is_sealed()
+        || has_same_settings && new.workload.has_boosted_trees();
     let is_common = |row: &usize| old_rows.is_counted(*row) && new_rows.is_counted(*row);
     let common: Vec<usize> = (0..table.rows()).filter(is_common).collect();
     if common.len() < FOLDS {
@@ -202,11 +218,17 @@ fn find_regression(
             is_significant(&gaps.collect::<Vec<_>>(), UNSEEN_LOSS * unit)
         };
         let is_unexplained = sum(&of_new) - sum(&of_old) > memory || exceeds(&of_reference, 1.0);
-        (exceeds(&of_old, MARGIN) && is_unexplained).then(|| {
-            let (new, old) = (sum(&of_new) / count, sum(&of_old) / count);
+        let [new, old, reference] = [&of_new, &of_old, &of_reference].map(|losses| sum(losses));
+        let has_lost_lead = is_same_kind
+            && places.len() == rows.len()
+            && new > (MARGIN * old).max(old + CHANCE_LOSS * unit)
+            && reference - new < KEPT_LEAD * (reference - old);
+        (has_lost_lead || exceeds(&of_old, MARGIN) && is_unexplained).then(|| {
+            let (new, old) = (new / count, old / count);
             format!(
                 "the new model is clearly worse than the old one: its {} on {count} of your {name} is {new:.4} instead of \
-                 {old:.4}. Another party may have reversed its labels or changed a unit, or the job's settings may be unsuitable",
+                 {old:.4}. Another party may have reversed its labels, changed a unit or invented rows, or the job's \
+                 settings may be unsuitable",
                 loss.name()
             )
         })
@@ -275,19 +297,13 @@ fn is_significant(gaps: &[f64], allowance: f64) -> bool {
     sum > STANDARD_ERRORS * squares.sqrt() + allowance
 }
 
-/// Returns the validation rows of `new`, if its settings differ from those of `old`.
-///
-/// Only these rows show that new settings overfit. With equal settings they would favour `old`, which may have seen them.
+/// Returns the validation rows of `new`. Only these rows show that new settings overfit.
 fn list_validation_rows(
-    [old, new]: [&ModelFile; 2],
+    new: &ModelFile,
     rows: &Dataset,
     party: &str,
 ) -> Result<HashSet<usize>, LearnError> {
-    let [before, now] =
-        [old, new].map(|model| serde_json::to_value(&model.workload).map(keep_settings).ok());
-    let Some(learner) = learner(&new.workload).filter(|_| before != now) else {
-        return Ok(HashSet::new());
-    };
+    let Some(learner) = learner(&new.workload) else { return Ok(HashSet::new()) };
     let Some(parts) = learner.apart(&new.state, &rows.counted(), party)? else {
         return Ok(HashSet::new());
     };

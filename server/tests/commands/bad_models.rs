@@ -8,7 +8,9 @@ use quorate_client::learn::model_file::{FORMAT, ModelFile};
 use quorate_client::learn::plaintext_reference::alone;
 use quorate_client::party::DataSource;
 use quorate_client::table::TableOrigin;
-use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, RealTarget, Schema, Workload};
+use quorate_protocols::workload::{
+    BoostSpec, DEFAULT_CODE, JobTerms, RealTarget, Schema, Workload,
+};
 
 use super::{ChildProcess, ProcessDeployment};
 
@@ -137,6 +139,35 @@ fn memorised_rows_count_neither_for_the_old_model_nor_for_the_new_one() {
     assert!(replaces(&old_deep, &new_deep, &june));
     assert!(replaces(&old_deep, &train(2, &usual, &june), &june));
     assert!(!replaces(&train(1, &usual, &may), &new_deep, &june));
+}
+
+/// Returns rows of which one in 35 is a fraud, mostly in a corner.
+fn make_rare_rows(seed: u64, count: usize) -> String {
+    let rows = make_rows(seed, count, false);
+    let thin = |(number, row): (usize, &str)| {
+        let cells: Vec<&str> = row.split(',').collect();
+        let is_fraud = cells[2] == "1" && (cells[1] > "60" || number % 12 == 0);
+        format!("{},{},{},small,0\n", cells[0], cells[1], u8::from(is_fraud))
+    };
+    rows.lines().enumerate().map(thin).collect()
+}
+
+#[test]
+fn a_flood_of_invented_rows_is_noticed_with_twenty_frauds_and_a_larger_pool_is_not() {
+    let trees = BoostSpec { trees: 60, ..make_trees(infer("fraud")).with_sealed_defaults() };
+    let terms = JobTerms { parties: 3, ..JobTerms::default() };
+    let workload = Workload::Boost(trees).settled(&terms);
+    for seed in 1..4 {
+        let [own, others] =
+            [(seed, 800), (seed + 10, 2000)].map(|(seed, rows)| make_rare_rows(seed, rows));
+        let old = train(1, &workload, &format!("{own}{others}"));
+        let pool = train(2, &workload, &format!("{own}{}", make_rare_rows(seed + 20, 12_000)));
+        // The member labels many copies of its frauds as honest.
+        let frauds = others.lines().filter(|row| row.ends_with(",1,small,0"));
+        let flood: String = frauds.map(|row| row.replace(",1,small,0", ",0,small,0\n")).collect();
+        let ruined = train(3, &workload, &format!("{own}{others}{}", flood.repeat(60)));
+        assert!(replaces(&old, &pool, &own) && !replaces(&old, &ruined, &own), "seed {seed}");
+    }
 }
 
 #[test]
