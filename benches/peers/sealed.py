@@ -1,11 +1,12 @@
 """Measures the default sealed trees through real services: their cost, quality or leakage.
 
     sealed.py target/release/quorate cost [--rows 100000] [--delay-ms 5] [--json]
-    sealed.py target/release/quorate quality [--seed 11] [--only TEXT] [--json]
+    sealed.py target/release/quorate quality [--seed 11] [--seeds 3] [--only TEXT] [--json]
     sealed.py target/release/quorate difference [--seed 11] [--json]
 
-`cost` trains exact trees, sealed trees, and sealed trees over delayed lines, each with its defaults
-and two authorities. `quality` divides the average precision by that of XGBoost on the pooled rows.
+`cost` trains exact trees, sealed trees of both editions, and sealed trees over delayed lines, each
+with its defaults and two authorities. `quality` divides the average precision by that of XGBoost on
+the pooled rows, as the mean of several seeds.
 `difference` adds one fraud to a table, and ranks all possible rows by one model and by two.
 """
 
@@ -25,7 +26,7 @@ from delays import Relay
 from models import Trained, judged, together
 from quality import measure_xgboost
 from services import Services
-from tables import LARGE_TASKS, TASKS, Task
+from tables import HIDDEN_TASKS, LARGE_TASKS, TASKS, Task
 
 BANKS = 3
 LATER_ROWS = 1_000
@@ -34,12 +35,12 @@ Figures = Iterator[tuple[str, float]]
 
 
 def train_behind_relay(
-    binary: Path, task: Task, flags: tuple[str, ...], delay_ms: float
+    binary: Path, task: Task, flags: tuple[str, ...], delay_ms: float, edition: int | None = None
 ) -> tuple[Trained, list[int]]:
     """Returns a training, and the bytes that the searcher, the dealer and the aggregator sent."""
     with Relay(delay_ms / 1000) as relay:
         serve = partial(Services, route=relay.route, authority_count=2)
-        trained = together(binary, task, "boost", flags, serve=serve)
+        trained = together(binary, task, "boost", flags, edition=edition, serve=serve)
     searcher, dealer, aggregator = relay.traffic.values()
     # The aggregator's figure includes the few requests that parties send to the authorities.
     return trained, [searcher[1], dealer[1], aggregator[1] + searcher[0] + dealer[0]]
@@ -55,6 +56,9 @@ def measure_cost(binary: Path, rows: int, delay_ms: float) -> Figures:
     sealed, sent = train_behind_relay(binary, task, (), 0)
     yield "sealed, CPU seconds", sealed.cpu
     yield "ratio", sealed.cpu / exact.cpu
+    earlier, _ = train_behind_relay(binary, task, (), 0, edition=5)
+    yield "edition 5, CPU seconds", earlier.cpu
+    yield "ratio to edition 5", sealed.cpu / earlier.cpu
     for role, size in zip(("searcher", "dealer", "aggregator"), sent, strict=True):
         yield f"{role}, MB sent", size / 1e6
     yield "seconds without delay", sealed.seconds
@@ -62,14 +66,22 @@ def measure_cost(binary: Path, rows: int, delay_ms: float) -> Figures:
     yield "seconds that the delay adds", delayed.seconds - sealed.seconds
 
 
-def measure_quality(binary: Path, seed: int, only: str) -> Figures:
-    """Yields the share of XGBoost's average precision for each table whose name contains `only`."""
-    for name, make in (TASKS | LARGE_TASKS).items():
+def measure_share(binary: Path, task: Task) -> float:
+    """Returns the share of XGBoost's average precision that the default trees reach."""
+    trained = together(binary, task, "boost", serve=partial(Services, authority_count=2))
+    precision, _ = judged(task.later[task.target].to_numpy(), trained.scores)
+    return precision / measure_xgboost(task, 256)
+
+
+def measure_quality(binary: Path, seeds: range, only: str) -> Figures:
+    """Yields the mean share for each table whose name contains `only`, and the mean of these."""
+    means = []
+    for name, make in (TASKS | HIDDEN_TASKS | LARGE_TASKS).items():
         if only in name:
-            task = make(np.random.default_rng(seed))
-            trained = together(binary, task, "boost", serve=partial(Services, authority_count=2))
-            precision, _ = judged(task.later[task.target].to_numpy(), trained.scores)
-            yield name, precision / measure_xgboost(task, 256)
+            shares = [measure_share(binary, make(np.random.default_rng(seed))) for seed in seeds]
+            means.append(float(np.mean(shares)))
+            yield name, means[-1]
+    yield "all tables", float(np.mean(means))
 
 
 def measure_difference(binary: Path, seed: int) -> Figures:
@@ -103,6 +115,7 @@ def main() -> None:
     parser.add_argument("--rows", type=int, default=100_000, help="rows of each bank")
     parser.add_argument("--delay-ms", type=float, default=5, help="delay in each direction")
     parser.add_argument("--seed", type=int, default=11)
+    parser.add_argument("--seeds", type=int, default=3, help="trainings on each table")
     parser.add_argument("--only", default="", help="tables whose name has this text")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
@@ -111,7 +124,8 @@ def main() -> None:
     elif args.measure == "difference":
         figures = measure_difference(args.binary.resolve(), args.seed)
     else:
-        figures = measure_quality(args.binary.resolve(), args.seed, args.only)
+        seeds = range(args.seed, args.seed + args.seeds)
+        figures = measure_quality(args.binary.resolve(), seeds, args.only)
     for name, value in figures:
         line = json.dumps({"name": name, "value": value})
         print(line if args.json else f"{name:48} {value:9.3f}", flush=True)

@@ -72,9 +72,8 @@ def payments(rng: np.random.Generator, rows: int) -> pd.DataFrame:
     )
 
 
-def rare_fraud(rng: np.random.Generator) -> Task:
-    """Five banks, 0.9 % fraud, most of it in the tails of few columns."""
-    frame = payments(rng, 130_000)
+def judge_payments(frame: pd.DataFrame) -> np.ndarray:
+    """Log-odds of fraud, which are high in the tails of few columns."""
     score = (
         1.6 * np.log1p(frame.amount / 400)
         + 0.9 * np.minimum(frame.declined_today, 4)
@@ -83,7 +82,13 @@ def rare_fraud(rng: np.random.Generator) -> Task:
         + 1.2 * ((frame.hour < 5) & (frame.amount > 150))
         + 1.5 * (frame.limit_used > 0.7)
     ).to_numpy()
-    return split(frame.assign(fraud=drawn(shifted(1.7 * score, 0.009), rng)), 5, "fraud")
+    return 1.7 * score
+
+
+def rare_fraud(rng: np.random.Generator) -> Task:
+    """Five banks, 0.9 % fraud, most of it in the tails of few columns."""
+    frame = payments(rng, 130_000)
+    return split(frame.assign(fraud=drawn(shifted(judge_payments(frame), 0.009), rng)), 5, "fraud")
 
 
 def kinds_of_fraud(rng: np.random.Generator) -> Task:
@@ -263,6 +268,31 @@ def few_effects(rng: np.random.Generator, rows: int) -> Task:
     return numbered(values, drawn(shifted(score, 0.5), rng))
 
 
+def narrow_band(rng: np.random.Generator) -> Task:
+    """Three banks whose frauds lie just under a reporting limit, among 1 % of the rows."""
+    frame = payments(rng, 90_000)
+    frame["amount"] = rng.lognormal(8, 1.1, len(frame)).round(2)
+    chance = np.where(frame.amount.between(9_500, 10_000), 0.6, 0.002)
+    return split(frame.assign(fraud=(rng.random(len(frame)) < chance).astype(int)), 3, "fraud", 0.6)
+
+
+def three_columns(rng: np.random.Generator) -> Task:
+    """Three banks whose frauds need three columns together: in a product, a box and a corner."""
+    values = rng.normal(size=(40_000 + LATER_ROWS, 15))
+    product = (values[:, :3] + 0.5).prod(axis=1).clip(-4, 4)
+    box = (np.abs(values[:, 3:6] - 0.6) < 0.5).all(axis=1)
+    corner = (values[:, 6:9] > 0.7).all(axis=1)
+    return numbered(values, drawn(shifted(0.7 * product + 3 * box + 4 * corner, 0.03), rng))
+
+
+def useless_columns(rng: np.random.Generator) -> Task:
+    """Three banks with the rare fraud of ten columns, beside 200 columns of noise."""
+    frame = payments(rng, 80_000)
+    noise = pd.DataFrame(rng.normal(size=(len(frame), 200)).round(2)).add_prefix("x")
+    fraud = drawn(shifted(judge_payments(frame), 0.02), rng)
+    return split(frame.join(noise).assign(fraud=fraud), 3, "fraud", 0.6)
+
+
 def numbered(values: np.ndarray, classes: np.ndarray) -> Task:
     """Returns a task with numbered columns, in which three banks share all rows but the last `LATER_ROWS`."""
     frame = pd.DataFrame(values.round(4)).add_prefix("x").assign(y=classes)
@@ -275,6 +305,13 @@ LARGE_TASKS: dict[str, Callable[[np.random.Generator], Task]] = {
     f"{make.__name__.replace('_', ' ')}, {rows:,} rows": partial(make, rows=rows)
     for make in (sharp_rules, smooth_effects, clusters, hidden_layer, skewed_amounts, few_effects)
     for rows in (50_000, 200_000)
+}
+
+#: Tables whose pattern a tree with few candidates can miss.
+HIDDEN_TASKS: dict[str, Callable[[np.random.Generator], Task]] = {
+    "a narrow band": narrow_band,
+    "interactions of three columns": three_columns,
+    "200 useless columns": useless_columns,
 }
 
 TASKS: dict[str, Callable[[np.random.Generator], Task]] = {
