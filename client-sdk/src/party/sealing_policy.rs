@@ -66,7 +66,10 @@ impl SealingPolicy {
             );
             return Err(Rejection::new(Code::BelowMinima, why));
         }
-        if self.is_required() { self.check_schema(manifest) } else { Ok(()) }
+        // A weight column could make one row heavier than the noise, and so go around the limit.
+        let has_weight = manifest.workload.schema().and_then(Schema::find_weight).is_some();
+        let is_limited = self.most_trainings().is_some() && manifest.is_sealed() && has_weight;
+        if self.is_required() || is_limited { self.check_schema(manifest) } else { Ok(()) }
     }
 
     /// Rejects a job that goes beyond the owner's schema file.
@@ -74,15 +77,17 @@ impl SealingPolicy {
         let own = self.schema.lock().unwrap_or_else(PoisonError::into_inner);
         let weight = manifest.workload.schema().and_then(Schema::find_weight);
         let fault = match own.as_ref() {
+            Some(_) if manifest.is_payments() => {
+                Some("a payments job reads columns that its schema file does not declare".into())
+            }
             Some(own) => find_aimed_schema(own, &manifest.workload),
             None => weight.filter(|_| manifest.is_sealed()).map(|(name, _)| {
                 format!("has no schema file (--schema) that declares the weight {name:?}")
             }),
         };
         let Some(fault) = fault else { return Ok(()) };
-        let why = format!(
-            "this party requires sealing, but {fault}; ask for a job with the agreed schema"
-        );
+        let rule = if self.is_required() { "requires sealing" } else { "limits its trainings" };
+        let why = format!("this party {rule}, but {fault}; ask for a job with the agreed schema");
         Err(Rejection::new(Code::BelowMinima, why))
     }
 

@@ -40,7 +40,7 @@ impl TableMemory {
         }
         let count = format!(
             "data set {} has had {spent} sealed trainings since its last large change, and this job \
-             counts as {own} (one for every 3,200 leaves)",
+             counts as {own} (one for 3,200 leaves, or for 1,000 levels of trees)",
             self.data_set
         );
         let risk = "Many trainings average their noise away, so that a party who invents rows can \
@@ -51,7 +51,7 @@ impl TableMemory {
         }
         let why = format!(
             "{count}, but --max-sealed-trainings is {most}. {risk}. Wait until 300 rows with a label \
-             are added or removed, ask for fewer leaves, or raise the limit"
+             are added or removed, ask for fewer trees, or raise the limit"
         );
         Err(PartyError::from(Rejection::new(Code::BudgetSpent, why)).into())
     }

@@ -8,7 +8,8 @@
 const MOST_CODES: usize = 3;
 /// Least distance of a repeated code from the other values, in multiples of their span.
 const FAR: f64 = 64.0;
-/// The same for a code that consists of nines.
+/// The same for a code that consists of nines. If most rows have it, the range keeps it, because
+/// clipping them all would look like a wrong unit.
 const FAR_NINES: f64 = 4.0;
 
 fn is_nines(value: f64) -> bool {
@@ -17,10 +18,11 @@ fn is_nines(value: f64) -> bool {
 }
 
 /// Returns whether some runs of equal values are codes, at a `distance` in spans of the others.
-fn are_codes(runs: &[&[f64]], distance: f64) -> bool {
+fn are_codes(runs: &[&[f64]], distance: f64, rows: usize) -> bool {
+    let are_few = 2 * runs.iter().map(|run| run.len()).sum::<usize>() <= rows;
     runs.is_empty()
         || distance >= FAR && runs.iter().any(|run| run.len() > 1)
-        || distance >= FAR_NINES && runs.iter().any(|run| is_nines(run[0]))
+        || distance >= FAR_NINES && are_few && runs.iter().any(|run| is_nines(run[0]))
 }
 
 /// Returns the least and the largest of the sorted `values` that are no codes, if there are codes.
@@ -35,8 +37,8 @@ fn find_ordinary(values: &[f64]) -> Option<[f64; 2]> {
         let measure = |code: Option<&&[f64]>, end: f64| {
             code.map_or(0.0, |run| (run[0] - end).abs() / (most - least))
         };
-        let is_apart = are_codes(below, measure(below.last(), least))
-            && are_codes(above, measure(above.first(), most));
+        let is_apart = are_codes(below, measure(below.last(), least), values.len())
+            && are_codes(above, measure(above.first(), most), values.len());
         is_apart.then_some([least, most])
     })
 }
@@ -81,12 +83,14 @@ mod tests {
             assert_eq!(find(0..400, codes), Some([0.0, 399.0]), "{codes:?}");
         }
         assert_eq!(find(0..2, &[(999.0, 3)]), Some([0.0, 1.0]));
+        assert_eq!(find(0..28, &[(999.0, 28)]), Some([0.0, 27.0]));
     }
 
     #[test]
     fn large_amounts_are_no_codes() {
         assert_eq!(find(0..400, &[(5000.0, 20)]), None);
         assert_eq!(find(0..400, &[(999.0, 20)]), None);
+        assert_eq!(find(0..28, &[(999.0, 250)]), None);
         assert_eq!(find(0..400, &[(1e6, 1)]), None);
         assert_eq!(find((0..30).flat_map(|power| [1 << power; 2]), &[]), None);
         assert_eq!(find([0, 0], &[(1e6, 20)]), None);

@@ -153,12 +153,17 @@ impl SchemaDocument {
         let is_target = |column: &&Column| {
             target.as_ref().is_some_and(|own| name_key(own) == name_key(&column.name))
         };
+        let declared = unused.clone();
+        // A histogram cuts its column into bins of its own, and an evaluation keeps its model's.
+        let is_training = !matches!(workload, Workload::Evaluate(_) | Workload::Audit(_));
+        let keeps_kind = is_new && is_training && rows.has_target();
         let is_other = |column: &&Column| {
-            let at = unused.iter().position(|own| name_key(&own.name) == name_key(&column.name));
-            // A histogram cuts its column into bins of its own.
-            let keeps_kind = is_new && rows.has_target();
-            at.map(|at| unused.swap_remove(at).kind)
-                .is_none_or(|own| keeps_kind && !keeps_values_apart(&column.kind, &own))
+            let is_same = |own: &Column| name_key(&own.name) == name_key(&column.name);
+            let first = unused.iter().position(is_same).map(|at| unused.swap_remove(at));
+            // The noise of other jobs covers every column that they read.
+            let again = declared.iter().find(|own| is_same(own) && !workload.is_sealed());
+            let own = first.as_ref().or(again);
+            own.is_none_or(|own| keeps_kind && !keeps_values_apart(&column.kind, &own.kind))
         };
         if let Some(other) = job.inputs().filter(|column| !is_target(column)).find(is_other) {
             return Some(format!(

@@ -49,8 +49,8 @@ fn a_bank_limits_its_trainings_until_its_table_changes_much() {
     let first = create(&world, &short);
     train(&mut world, &first);
     world.run(&check_new(&world, TRAIN));
-    world.run(&check_new(&world, "--from bank-0.json --rounds 1600"));
-    for flags in [&format!("{TRAIN} --rounds 201"), "--from bank-0.json --rounds 1601"] {
+    world.run(&check_new(&world, "--from bank-0.json --rounds 500"));
+    for flags in [&format!("{TRAIN} --rounds 201"), "--from bank-0.json --rounds 501"] {
         let refused = world.fail(&check_new(&world, flags));
         assert_says(&refused, &["has had 1 sealed", "counts as 2", limit]);
     }

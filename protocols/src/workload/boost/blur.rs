@@ -28,6 +28,8 @@ pub(super) const BLIND_REACH: u32 = 2;
 
 /// Leaves for which a training counts once against a party's limit. The defaults have so many.
 const COUNTED_LEAVES: u64 = 3200;
+/// The same for the values that hold one row, which shallow trees have more of for their leaves.
+const COUNTED_LEVELS: u64 = 1000;
 
 /// Returns the cell of a row whose target has this `score`.
 #[must_use]
@@ -62,7 +64,9 @@ impl Workload {
         let Some((spec, _)) = self.find_sealed(0) else { return 0 };
         let known = self.find_starting_model().map_or(0, |model| model.sealed_trees().len());
         let trees = u64::from(spec.trees).saturating_sub((known / spec.outputs()) as u64);
-        trees.saturating_mul(2u64.saturating_pow(spec.depth)).div_ceil(COUNTED_LEAVES)
+        let leaves = trees.saturating_mul(2u64.saturating_pow(spec.depth));
+        let levels = trees * (u64::from(spec.depth) + 1);
+        leaves.div_ceil(COUNTED_LEAVES).max(levels.div_ceil(COUNTED_LEVELS))
     }
 }
 
