@@ -5,10 +5,18 @@
 mod statistics;
 
 use opendp::combinators::ConcentratedMeasure;
+use opendp::domains::{AtomDomain, VectorDomain};
+use opendp::measurements::{make_gaussian, make_noisy_max};
 use opendp::measures::ZeroConcentratedDivergence;
+use opendp::metrics::{L2Distance, LInfDistance};
 use opendp::traits::samplers::{sample_discrete_gaussian, sample_discrete_laplace};
-use quorate_crypto::dp::account::{delta_zcdp, epsilon_zcdp};
+use quorate_crypto::dp::account::{delta_zcdp, epsilon_zcdp, sigma_for_zcdp};
 use quorate_crypto::dp::{DiscreteGaussian, DiscreteLaplace, Ratio};
+use quorate_crypto::search::private::{ROW_BITS, SCORE_RANGE};
+use quorate_protocols::policy::{Mechanism, NoiseSpec, RHO_BITS, Unit};
+use quorate_protocols::sealed::{CLASS_WEIGHT, PrivateNoise, PrivateStep};
+use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, Schema};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng as _;
 use statistics::two_samples;
@@ -58,5 +66,56 @@ fn the_accountant_agrees_with_opendp() {
                 assert!(close(theirs, delta, 1e-6), "{rho} {delta}: {theirs}");
             }
         }
+    }
+}
+
+/// Returns what opendp charges for the noise of one server in a round of private trees. The bounds
+/// of a row are the same for both classes.
+fn charge_round(trees: &BoostSpec, noise: &NoiseSpec, round: u32) -> f64 {
+    let PrivateNoise { choice, variance } = PrivateNoise::of(trees, Some(noise), round).unwrap();
+    let words = || VectorDomain::new(AtomDomain::<i64>::default());
+    let norm = match trees.find_private_step(round) {
+        PrivateStep::Splits(_) => {
+            let (metric, measure) = (LInfDistance::new(true), ZeroConcentratedDivergence);
+            let choice = make_noisy_max(words(), metric, measure, choice.scale(), false);
+            return choice.unwrap().map(&SCORE_RANGE.into()).unwrap();
+        }
+        PrivateStep::Leaves => f64::from(1u32 << ROW_BITS),
+        PrivateStep::Counts => {
+            let class = if round == 0 { f64::from(CLASS_WEIGHT) } else { 0.0 };
+            (trees.features().count() as f64 + class * class).sqrt()
+        }
+    };
+    let (metric, scale) = (L2Distance::<f64>::default(), (variance as f64).sqrt());
+    let sums = make_gaussian::<_, _, ZeroConcentratedDivergence>(words(), metric, scale, None);
+    sums.unwrap().map(&norm).unwrap()
+}
+
+#[test]
+fn opendp_confirms_the_charges_of_private_trees_after_every_round() {
+    let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+    let columns = (0..30).map(|at| Column { name: format!("x{at}"), kind: kind.clone() }).collect();
+    let schema = Schema { columns, target: "y".into(), classes: vec!["0".into(), "1".into()] };
+    let default = BoostSpec::default_for(schema).with_private_defaults();
+    for (epsilon, trees, depth) in [(4.0, default.trees, default.depth), (1.0, 3, 1), (10.0, 2, 7)]
+    {
+        let trees = BoostSpec { trees, depth, ..default.clone() };
+        let noise = NoiseSpec {
+            unit: Unit::Record,
+            mechanism: Mechanism::Gaussian,
+            multiplier: sigma_for_zcdp(epsilon, trees.rounds().into(), 1e-6),
+            clip: 1.0,
+            epsilon,
+            delta: 1e-6,
+            data_set: Name::new("d").unwrap(),
+        };
+        let (charge, mut spent) = (noise.rho() as f64 / (1u64 << RHO_BITS) as f64, 0.0);
+        for round in 0..trees.rounds() {
+            spent += charge_round(&trees, &noise, round);
+            assert!(spent <= f64::from(round + 1) * charge, "round {round}: {spent}");
+        }
+        let profile = ZeroConcentratedDivergence::convert(spent).unwrap();
+        assert!(profile.delta(epsilon).unwrap() <= 1e-6);
+        assert!(profile.delta(0.99 * epsilon).unwrap() > 1e-6);
     }
 }

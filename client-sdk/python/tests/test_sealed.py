@@ -70,3 +70,25 @@ def test_one_authority_gives_exact_trees_unless_sealing_is_demanded():
         with pytest.raises(quorate.Error, match="cannot seal the trees") as failure:
             q.create(replace(spec, sealed=True))
         assert failure.value.code == "BAD_MANIFEST"
+
+
+def test_epsilon_gives_private_trees_that_continue():
+    spec = quorate.Boost(SCHEMA, trees=2, depth=2, epsilon=4, data_set="year", parties=3)
+    with quorate.local(parties=3) as q:
+        model, trees, said = train(q, spec)
+        assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (7, 0.24, 1.0, [])
+        model, trees, _ = train(q, quorate.Continue(model, epsilon=1, parties=3))
+        assert (trees["trees"], model.document["noise"]["data_set"]) == (5, "year")
+        _, trees, [note] = train(q, replace(spec, options={"splits": "best"}))
+        assert (trees["edition"], note.endswith("remove splits")) == (2, True)
+
+
+def test_a_party_limits_its_sealed_trainings(tmp_path):
+    with quorate.local(parties=3) as q:
+        job = q.create(quorate.Boost(SCHEMA, trees=201, parties=3))
+        urls = [one["url"] for one in q.aggregator._ask("GET", "/v1/aggregator")["authorities"]]
+        services = {"aggregator": q.aggregator._url, "authorities": urls}
+        party = quorate.Party(tmp_path, name="strict", max_sealed_trainings=1, **services)
+        with pytest.raises(quorate.Error, match="counts as 2") as failure:
+            party.open(job).fit(ROWS)
+        assert failure.value.code == "BUDGET_SPENT"

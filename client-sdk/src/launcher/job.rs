@@ -77,7 +77,9 @@ impl AggregatorClient {
     pub async fn create(&self, spec: &JobSpec) -> anyhow::Result<Hex32> {
         self.wait_until_ready().await?;
         // An aggregator before 0.6.0 would take a later edition for exact trees.
-        if let Some(trees) = spec.boost.as_ref().filter(|trees| trees.is_blurred()) {
+        if let Some(trees) =
+            spec.boost.as_ref().filter(|trees| trees.is_blurred() || trees.is_private())
+        {
             let features: ServiceFeatures = self.service.json("/v1/aggregator").await?;
             ensure!(
                 features.find_sealed_edition() >= Some(trees.edition),

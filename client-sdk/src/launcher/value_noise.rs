@@ -1,7 +1,8 @@
-//! Recomputes the noise in the values of sealed trees, for a reference in the clear.
+//! Recomputes the noise of sealed and private trees, for a reference in the clear.
 //!
-//! That takes the secret keys of two servers, which only a demo or a test has on one machine.
+//! That takes the secret keys of the servers, which only a demo or a test has on one machine.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -9,12 +10,14 @@ use quorate_crypto::search::NodeNoise;
 use quorate_crypto::sum::Label;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::sealed::derive_noise;
+use quorate_protocols::sealed::{derive_noise, open_in_clear};
 use quorate_runtime::internal::inspect_store;
 
 use super::job::AggregatorClient;
 use crate::api::Hex32;
 use crate::identity::StoredIdentity;
+use crate::learn::data::Dataset;
+use crate::learn::plaintext_reference::replay_opened;
 use crate::store::StoreOptions;
 
 /// The noise of each node in each round.
@@ -65,5 +68,25 @@ impl SealedCourse {
             Ok(derive_noise(&self.manifest, (round, *label), state, keys)?)
         };
         (0..).zip(&self.rounds).map(of_round).collect()
+    }
+
+    /// Trains private trees in the clear with the job's noise, given the stores of the stopped
+    /// aggregator, searcher and dealer.
+    ///
+    /// # Errors
+    /// If a store cannot be read, or the tables do not fit the job.
+    pub async fn replay_private(
+        &self,
+        stores: [PathBuf; 3],
+        tables: &BTreeMap<String, Dataset>,
+    ) -> anyhow::Result<ModelState> {
+        let own = load_keys(&stores[0], "aggregator").await?;
+        let searcher = load_keys(&stores[1], "authority").await?;
+        let dealer = load_keys(&stores[2], "authority").await?;
+        let (job, keys) = (&self.manifest, [&own, &searcher, &dealer].map(|own| &*own.identity));
+        replay_opened(&job.workload, &job.code, tables, |round, _, sum| {
+            let (label, _) = self.rounds.get(round as usize).context("a round was not opened")?;
+            Ok(open_in_clear(job, (round, *label), &sum, keys)?)
+        })
     }
 }

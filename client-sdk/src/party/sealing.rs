@@ -70,11 +70,13 @@ impl PartyCore {
     ///
     /// # Security
     /// Trees that the creator has written can cancel the gradients of all rows but one, whose values the next tree then shows.
+    /// The noise of private trees covers any starting model.
     pub(super) async fn check_starting_model(&self, manifest: &Manifest) -> Result<(), PartyError> {
         let workload = &manifest.workload;
         let name =
             workload.find_starting_model().and_then(|model| model.name_sealed_model(workload));
-        if let Some(name) = name.filter(|_| self.sealing.is_required())
+        if let Some(name) =
+            name.filter(|_| self.sealing.is_required() && !workload.has_private_trees())
             && self.store.get_record(SEALED_MODEL, &name.to_string()).await?.is_none()
         {
             let why = "this party requires sealing, but the job continues from a model that the party has not trained, which \

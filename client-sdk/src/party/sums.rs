@@ -327,6 +327,10 @@ impl AcceptedResults {
             (warning, ahead.has_warned) =
                 (unverified.filter(|_| !ahead.has_warned), unverified.is_some());
             let sum = self.fetch_sum(job, round, &fields.sum).await?;
+            if round == 0 && workload.has_private_trees() {
+                let detail = vectors::warn_of_few_cases(manifest, &sum).await;
+                ahead.events.extend(detail.map(|detail| PartyEvent::DataNote { detail }));
+            }
             let step = vectors::verify_and_advance(manifest, model, round, members, (&sum, tag));
             let step = match step.await {
                 Ok(step) => step,

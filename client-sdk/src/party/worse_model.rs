@@ -190,6 +190,8 @@ fn find_regression(
     };
     let is_same_kind = old.workload.is_sealed() && new.workload.is_sealed()
         || has_same_settings && new.workload.has_boosted_trees();
+    // Private trees memorise no rows, and so have no lead over the reference.
+    let is_same_kind = is_same_kind && !new.workload.has_private_trees();
     let is_common = |row: &usize| old_rows.is_counted(*row) && new_rows.is_counted(*row);
     let common: Vec<usize> = (0..table.rows()).filter(is_common).collect();
     if common.len() < FOLDS {

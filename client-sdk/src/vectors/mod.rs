@@ -18,6 +18,6 @@ pub use quorate_runtime::internal::vectors::{
     reply_fault, reply_to_bulk, secret_to_bulk, sum_context, verify_reply,
 };
 use quorate_runtime::internal::vectors::{blocking, ranges, read_coordinates};
-pub(crate) use results::verify_and_advance;
 pub use results::{Advanced, Real, advance, read_means, read_sum, state_from_bulk, state_to_bulk};
+pub(crate) use results::{verify_and_advance, warn_of_few_cases};
 pub use states::{forget_trees, load_state, store_job_state, store_state};

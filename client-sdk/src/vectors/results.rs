@@ -136,6 +136,14 @@ pub async fn advance(
     verify_and_advance(manifest, state, round, members, (sum, None)).await
 }
 
+/// As [`Manifest::warn_of_few_cases`]. [`advance`] reports a sum that cannot be read.
+pub(crate) async fn warn_of_few_cases(
+    manifest: &Arc<Manifest>,
+    sum: &BlobReader,
+) -> Option<String> {
+    manifest.warn_of_few_cases(&verify_and_read(manifest, 0, 0, (sum, None)).await.ok()?)
+}
+
 /// As [`advance`], and checks the sum against its tag in the same pass.
 pub(crate) async fn verify_and_advance(
     manifest: &Arc<Manifest>,

@@ -61,7 +61,7 @@ const KEY_BITS: usize = 14;
 /// The complement of the logarithm of a curvature is this less the logarithm.
 const COMPLEMENT: i64 = 2047;
 /// How wide adders trade gates against layers.
-const SPARSITY: u32 = 1;
+pub(super) const SPARSITY: u32 = 1;
 
 /// What competes in a tournament. The key comes first, with the validity as its highest bit.
 type Entry = Vec<Bits>;
@@ -178,7 +178,7 @@ impl Circuit {
     }
 
     /// Returns the first best member of each group, followed by its place in the group.
-    fn compete(&mut self, entry: &Entry, stage: Stage, nodes: usize) -> Entry {
+    pub(super) fn compete(&mut self, entry: &Entry, stage: Stage, nodes: usize) -> Entry {
         let lanes = stage.stride * nodes;
         let member = |place: usize| -> Entry {
             entry.iter().map(|number| self.slice(number, place * lanes, lanes)).collect()

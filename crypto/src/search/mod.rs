@@ -12,8 +12,10 @@
 
 mod circuit;
 mod gates;
+mod gumbel;
 mod lanes;
 mod noise;
+pub mod private;
 mod roles;
 mod rule;
 mod secrets;
@@ -25,18 +27,43 @@ use core::ops::Range;
 
 pub use noise::{MOST_NOISE_BITS, NodeNoise, NoiseLots};
 pub use roles::{Evaluator, EvaluatorRole, MalformedStep, deal};
-pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps};
+pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps, read_winner};
 pub use secrets::{RunSecret, SEAL_BYTES, SecretUse};
 
 /// Most nodes and candidates that are searched together. A step then stays below 4 MiB.
 const PART_LANES: usize = 1 << 16;
 
+/// How a search chooses among the candidates of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SearchRule {
+    /// By the largest gain.
+    Gain(SplitRule),
+    /// By the exponential mechanism.
+    Private(private::GumbelRule),
+}
+
+impl SearchRule {
+    /// Returns the number of words of a node with so many candidates.
+    #[must_use]
+    pub const fn count_node_words(&self, candidates: usize) -> usize {
+        match self {
+            Self::Gain(_) => count_node_words(candidates),
+            Self::Private(_) => candidates,
+        }
+    }
+
+    /// Returns whether the evaluators put in lots.
+    const fn has_lots(&self) -> bool {
+        !matches!(self, Self::Gain(SplitRule { noise_bits: 0, .. }))
+    }
+}
+
 /// The public parameters of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SearchShape {
-    pub rule: SplitRule,
+    pub rule: SearchRule,
     pub nodes: usize,
-    /// Candidates of each node, at least 1.
+    /// Candidates of each node, at least 1, or 2 for [`SearchRule::Private`].
     pub candidates: usize,
 }
 
@@ -47,6 +74,13 @@ pub const fn count_node_words(candidates: usize) -> usize {
 }
 
 impl SearchShape {
+    fn build(&self) -> gates::Circuit {
+        match self.rule {
+            SearchRule::Gain(rule) => circuit::build(&rule, self.nodes, self.candidates),
+            SearchRule::Private(rule) => private::build(rule, self.nodes, self.candidates),
+        }
+    }
+
     /// Returns the nodes of a part. The parts run one after another, which bounds messages and memory.
     #[must_use]
     pub fn part(&self, number: u32) -> Option<Range<usize>> {

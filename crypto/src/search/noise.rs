@@ -6,6 +6,8 @@
 
 use zeroize::Zeroizing;
 
+use super::gumbel::GumbelSampler;
+use super::private::GumbelRule;
 use crate::fe::keystream::Keystream;
 use crate::secret::Secret;
 use crate::sum::PadSuite;
@@ -22,33 +24,57 @@ pub type NodeNoise = [i64; VALUES];
 
 /// One evaluator's lots for all nodes of a search.
 #[derive(Clone, Default)]
-pub struct NoiseLots(Zeroizing<Vec<u8>>);
+pub struct NoiseLots {
+    bytes: Zeroizing<Vec<u8>>,
+    /// Lots of a node, each of four bytes.
+    width: usize,
+}
 
 impl NoiseLots {
-    const NODE_BYTES: usize = 4 * TERMS * VALUES;
-
     /// Derives the lots of so many `nodes`. Those of the first `spared` nodes are 0, so that these
     /// get no noise if both evaluators spare them.
     #[must_use]
     pub fn derive(seed: &Secret<[u8; 32]>, nodes: usize, spared: usize) -> Self {
-        let mut bytes = Zeroizing::new(vec![0; nodes * Self::NODE_BYTES]);
+        let width = TERMS * VALUES;
+        let mut bytes = Zeroizing::new(vec![0; 4 * nodes * width]);
         Keystream::new(PadSuite::Aes256Ctr, seed.expose())
-            .write(&mut bytes[spared.min(nodes) * Self::NODE_BYTES..])
+            .write(&mut bytes[4 * spared.min(nodes) * width..])
             .unwrap_or_else(|_| unreachable!("a round has far fewer than 2^31 nodes"));
-        Self(bytes)
+        Self { bytes, width }
+    }
+
+    /// Derives the Gumbel noise of each candidate of so many `nodes`.
+    #[must_use]
+    pub fn derive_gumbels(
+        seed: &Secret<[u8; 32]>,
+        rule: GumbelRule,
+        (nodes, candidates): (usize, usize),
+    ) -> Self {
+        let mut sampler = GumbelSampler::new(rule, seed);
+        let mut bytes = Zeroizing::new(vec![0; 4 * nodes * candidates]);
+        bytes.as_chunks_mut().0.fill_with(|| sampler.draw().to_le_bytes());
+        Self { bytes, width: candidates }
     }
 
     pub(super) fn count_nodes(&self) -> usize {
-        self.0.len() / Self::NODE_BYTES
+        self.bytes.len().checked_div(4 * self.width).unwrap_or(0)
     }
 
     pub(super) fn select(&self, nodes: core::ops::Range<usize>) -> Self {
-        let bytes = self.0.get(nodes.start * Self::NODE_BYTES..nodes.end * Self::NODE_BYTES);
-        Self(Zeroizing::new(bytes.unwrap_or_default().to_vec()))
+        let bytes = self.bytes.get(4 * nodes.start * self.width..4 * nodes.end * self.width);
+        Self { bytes: Zeroizing::new(bytes.unwrap_or_default().to_vec()), width: self.width }
     }
 
-    pub(super) fn get(&self, node: usize, value: usize, term: usize) -> u32 {
-        u32::from_le_bytes(self.0.as_chunks().0[(node * VALUES + value) * TERMS + term])
+    pub(super) fn get(&self, node: usize, lot: usize) -> u32 {
+        u32::from_le_bytes(self.bytes.as_chunks().0[node * self.width + lot])
+    }
+
+    /// Returns the sum of both evaluators' Gumbel noise, node by node. Only a reference has both.
+    #[must_use]
+    pub fn add_gumbels(&self, peer: &Self) -> Vec<u64> {
+        let both = self.bytes.as_chunks().0.iter().zip(peer.bytes.as_chunks().0);
+        let read = |lot: &[u8; 4]| u64::from(u32::from_le_bytes(*lot));
+        both.map(|(own, other)| read(own) + read(other)).collect()
     }
 
     /// Returns the noise of each node that these lots and the peer's give, if a uniform number has
@@ -57,7 +83,8 @@ impl NoiseLots {
     pub fn combine(&self, peer: &Self, bits: u32) -> Vec<NodeNoise> {
         let of_value = |node, value| {
             let term = |term| {
-                let lot = self.get(node, value, term) ^ peer.get(node, value, term);
+                let lot =
+                    self.get(node, value * TERMS + term) ^ peer.get(node, value * TERMS + term);
                 (i64::from(lot) % (1 << bits)) * if term % 2 == 0 { 1 } else { -1 }
             };
             (0..TERMS).map(term).sum()

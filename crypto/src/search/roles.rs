@@ -3,18 +3,18 @@
 //! Both evaluators know each wire's value under a mask, and each has half of that mask. The dealer knows both halves (ASTRA,
 //! section 3.1). For a product, each evaluator sends its share of the result under its half of a fresh mask (figure 2).
 //!
-//! Exchange 0 computes D modulo 2^64 in the same way. Exchange 1 carries the inputs, and each later one a layer of products.
+//! Exchange 0 computes D modulo 2^64 in the same way, if the rule needs it. Exchange 1 carries the inputs, and each later one a layer of products.
 
 use core::num::Wrapping;
 
 use zeroize::Zeroizing;
 
-use super::circuit::{BONUS_BITS, Number, build};
+use super::circuit::{BONUS_BITS, Number};
 use super::gates::{Circuit, Gate, Wire};
 use super::lanes::{Wiped, Wires, combine, plane_bytes, transpose, xor_into};
 use super::noise::{NoiseLots, TERMS, VALUES};
 use super::rule::{MOST_DISCOUNT, NodeHints};
-use super::{RunSecret, SearchShape, count_node_words};
+use super::{RunSecret, SearchRule, SearchShape, count_node_words, private};
 use crate::fe::keystream::Keystream;
 
 type Word = Wrapping<u64>;
@@ -84,8 +84,9 @@ const fn find_factors(nodes: usize, lane: usize) -> [usize; 4] {
 pub fn deal(shape: &SearchShape, part: u32, seeds: [&RunSecret; 2]) -> Option<Vec<u8>> {
     let nodes = shape.part(part)?.len();
     let mut streams = seeds.map(|seed| seed.masks(part));
+    let circuit = SearchShape { nodes, ..*shape }.build();
+    let nodes = if matches!(shape.rule, SearchRule::Gain(_)) { nodes } else { 0 };
     let lanes = nodes * shape.candidates;
-    let circuit = build(&shape.rule, nodes, shape.candidates);
     let products: usize =
         (0..circuit.layers.len()).map(|layer| circuit.count_products(layer)).sum();
     let mut dealt = Vec::with_capacity(8 * lanes + products + super::SEAL_BYTES);
@@ -172,24 +173,24 @@ impl Evaluator {
         dealing: Vec<u8>,
     ) -> Result<Self, MalformedStep> {
         let (nodes, width) =
-            (shape.part(part).ok_or(MalformedStep)?, count_node_words(shape.candidates));
+            (shape.part(part).ok_or(MalformedStep)?, shape.rule.count_node_words(shape.candidates));
         let shares = shares.get(nodes.start * width..nodes.end * width).ok_or(MalformedStep)?;
         let lots = lots.select(nodes.clone());
-        if shape.rule.noise_bits > 0 && lots.count_nodes() != nodes.len() {
+        if shape.rule.has_lots() && lots.count_nodes() != nodes.len() {
             return Err(MalformedStep);
         }
         let hints = hints.iter().skip(nodes.start).take(nodes.len()).cloned().collect();
         let shape = SearchShape { nodes: nodes.len(), ..*shape };
-        let circuit = build(&shape.rule, shape.nodes, shape.candidates);
+        let circuit = shape.build();
         let products: usize =
             (0..circuit.layers.len()).map(|layer| circuit.count_products(layer)).sum();
         let dealt = (Wiped(dealing), 0);
-        if role == EvaluatorRole::Aggregator
-            && dealt.0.len() != 8 * shape.nodes * shape.candidates + products
-        {
+        let has_factors = matches!(shape.rule, SearchRule::Gain(_));
+        let factors = if has_factors { 8 * shape.nodes * shape.candidates } else { 0 };
+        if role == EvaluatorRole::Aggregator && dealt.0.len() != factors + products {
             return Err(MalformedStep);
         }
-        Ok(Self {
+        let mut evaluator = Self {
             role,
             shape,
             wires: Wires::new(circuit, 2),
@@ -202,7 +203,23 @@ impl Evaluator {
             inputs: Vec::new(),
             sent: 0,
             received: 0,
-        })
+        };
+        if !has_factors {
+            evaluator.take_scores();
+        }
+        Ok(evaluator)
+    }
+
+    /// Slices the scores and their noise into planes, in place of exchange 0.
+    fn take_scores(&mut self) {
+        let SearchShape { nodes, candidates, .. } = self.shape;
+        let (lots, offset) = (core::mem::take(&mut self.lots), self.share_of(private::OFFSET));
+        let score = |lane| Wrapping(self.shares[lane % nodes * candidates + lane / nodes]) + offset;
+        self.inputs = vec![
+            transpose(nodes * candidates, |lane| score(lane).0),
+            transpose(nodes * candidates, |lane| lots.get(lane % nodes, lane / nodes).into()),
+        ];
+        (self.sent, self.received) = (1, 1);
     }
 
     const fn count_exchanges(&self) -> usize {
@@ -265,7 +282,8 @@ impl Evaluator {
     }
 
     fn send_factors(&mut self, message: &mut Vec<u8>) {
-        let (nodes, l2) = (self.shape.nodes, self.share_of(self.shape.rule.l2));
+        let SearchRule::Gain(rule) = self.shape.rule else { return };
+        let (nodes, l2) = (self.shape.nodes, self.share_of(rule.l2));
         let lanes = nodes * self.shape.candidates;
         let masks = draw(&mut self.stream, 16 * (nodes + lanes));
         let of_nodes =
@@ -285,7 +303,9 @@ impl Evaluator {
     /// Computes the shares of D, and slices all inputs into planes.
     #[inline(always)]
     fn receive_factors(&mut self, theirs: &[u8]) {
-        let SearchShape { rule, nodes, candidates } = self.shape;
+        let SearchShape { rule: SearchRule::Gain(rule), nodes, candidates } = self.shape else {
+            return;
+        };
         let (lanes, [masks, ours]) = (nodes * candidates, core::mem::take(&mut self.factors));
         let (products, l2, one) =
             (self.take_products(8 * lanes), self.share_of(rule.l2), self.share_of(1));
@@ -327,7 +347,7 @@ impl Evaluator {
         }
         let lots = core::mem::take(&mut self.lots);
         for term in (0..TERMS).filter(|_| rule.noise_bits > 0) {
-            let lot = |lane| lots.get(lane % nodes, lane / nodes, term).into();
+            let lot = |lane| lots.get(lane % nodes, lane / nodes * TERMS + term).into();
             inputs.push(transpose(VALUES * nodes, lot));
         }
         self.inputs = inputs;

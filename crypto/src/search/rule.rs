@@ -111,6 +111,38 @@ pub(super) fn stages(candidates: usize) -> impl Iterator<Item = Stage> {
     })
 }
 
+/// Returns the key and the number of a tournament's winner, and its place in each stage.
+pub(super) fn play_vartime<K: Copy + Ord>(
+    keys: impl Iterator<Item = K>,
+) -> Option<(K, usize, u64)> {
+    let mut entries = Vec::from_iter(keys.enumerate().map(|(number, key)| (key, number, 0u64)));
+    let mut shift = 0;
+    for stage in stages(entries.len()) {
+        for group in 0..stage.stride {
+            let members = (0u64..).zip(entries[group..].iter().step_by(stage.stride));
+            let best = members.min_by_key(|(_, (key, ..))| core::cmp::Reverse(*key));
+            if let Some((place, &(key, number, places))) = best {
+                entries[group] = (key, number, places | place << shift);
+            }
+        }
+        entries.truncate(stage.stride);
+        shift += stage.digit_bits();
+    }
+    entries.first().copied()
+}
+
+/// Returns the candidate with these `places` in the stages. A cheating role can make it any number.
+#[must_use]
+pub fn read_winner(candidates: usize, mut places: u64) -> usize {
+    let mut winner = 0;
+    for stage in stages(candidates) {
+        let place = places & ((1 << stage.digit_bits()) - 1);
+        winner += usize::try_from(place).unwrap_or(0) * stage.stride;
+        places >>= stage.digit_bits();
+    }
+    winner
+}
+
 impl SplitRule {
     /// Returns a party's word for the rows on both sides of a candidate. Counts above `min_rows` would change no decision.
     #[must_use]
@@ -168,31 +200,17 @@ impl SplitRule {
             let discount = hints.discounts.get(number).copied().unwrap_or(0);
             is_valid.then(|| score - i64::from(discount))
         };
-        // An entry is its key, its candidate and its places so far.
-        let keys = candidates.iter().enumerate().map(key).enumerate();
-        let mut entries: Vec<_> = keys.map(|(number, key)| (key, number, 0u64)).collect();
-        let mut shift = 1 + 3 * (self.value_bits + 1);
-        for stage in stages(candidates.len()) {
-            for group in 0..stage.stride {
-                let members = (0u64..).zip(entries[group..].iter().step_by(stage.stride));
-                let best = members.min_by_key(|(_, (key, ..))| core::cmp::Reverse(*key));
-                if let Some((place, &(key, number, places))) = best {
-                    entries[group] = (key, number, places | place << shift);
-                }
-            }
-            entries.truncate(stage.stride);
-            shift += stage.digit_bits();
-        }
         let is_shown = hints.is_root || !hints.is_known;
         let own = if is_shown { self.encode_value(g + noise[0], h + self.l2) } else { 0 };
-        let Some(&(Some(_), winner, places)) = entries.first() else {
+        let Some((Some(_), winner, places)) = play_vartime(candidates.iter().enumerate().map(key))
+        else {
             return if hints.is_root { own << 1 } else { 0 };
         };
         let [gl, hl, _] = candidates[winner];
         let sides = [(gl + noise[1], hl), (g - gl + noise[2], h - hl)];
         let sides = sides.map(|(g, h)| self.encode_value(g, h + self.l2));
         let width = self.value_bits + 1;
-        1 | (own | sides[0] << width | sides[1] << (2 * width)) << 1 | places
+        1 | (own | sides[0] << width | sides[1] << (2 * width) | places << (3 * width)) << 1
     }
 
     /// Reads an opened word. Every word has a meaning, so that no job fails on bits that a cheating role has steered.
@@ -200,12 +218,7 @@ impl SplitRule {
     pub fn read_decision(&self, candidates: usize, word: u64) -> NodeDecision {
         let width = self.value_bits + 1;
         let values = [0, 1, 2].map(|number| self.decode_value(word >> (1 + number * width)));
-        let (mut places, mut winner) = (word >> (1 + 3 * width), 0);
-        for stage in stages(candidates) {
-            let place = places & ((1 << stage.digit_bits()) - 1);
-            winner += usize::try_from(place).unwrap_or(0) * stage.stride;
-            places >>= stage.digit_bits();
-        }
+        let winner = read_winner(candidates, word >> (1 + 3 * width));
         NodeDecision { winner: (word & 1 == 1).then_some(winner), values }
     }
 }

@@ -1,5 +1,7 @@
 //! Compares the search on shares with the rule in the clear, and the rule with exact gains.
 
+mod private_rule;
+
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
@@ -21,6 +23,10 @@ const RULE: SplitRule = SplitRule {
     noise_bits: 0,
 };
 const BLURRED: SplitRule = SplitRule { noise_bits: 11, ..RULE };
+
+const fn gain(rule: SplitRule, nodes: usize, candidates: usize) -> SearchShape {
+    SearchShape { rule: SearchRule::Gain(rule), nodes, candidates }
+}
 
 /// Returns the lots of the aggregator and the searcher.
 fn draw_lots(nodes: usize) -> [NoiseLots; 2] {
@@ -71,7 +77,12 @@ fn search(shape: &SearchShape, sums: &[i64], hints: &[NodeHints]) -> (Vec<u64>, 
     let pads: Vec<u64> = sums.iter().map(|_| rng.next_u64()).collect();
     let masked: Vec<u64> =
         sums.iter().zip(&pads).map(|(sum, pad)| sum.cast_unsigned().wrapping_sub(*pad)).collect();
-    let lots = draw_lots(shape.nodes);
+    let lots = match shape.rule {
+        SearchRule::Gain(_) => draw_lots(shape.nodes),
+        SearchRule::Private(rule) => {
+            private_rule::draw_gumbels(rule, shape.nodes, shape.candidates)
+        }
+    };
     let (mut words, mut requests, mut bytes) = (Vec::new(), 0, [0; 3]);
     for part in (0..).take_while(|part| shape.part(*part).is_some()) {
         let dealing = deal(shape, part, [&seeds[0], &seeds[1]]).unwrap();
@@ -100,15 +111,16 @@ fn search(shape: &SearchShape, sums: &[i64], hints: &[NodeHints]) -> (Vec<u64>, 
 }
 
 fn compare(shape: &SearchShape, seed: u64) -> (usize, usize, [usize; 3]) {
+    let SearchRule::Gain(rule) = shape.rule else { unreachable!() };
     let mut rng = ChaCha20Rng::seed_from_u64(seed);
-    let draw = |_| draw_node(&mut rng, &shape.rule, shape.candidates);
+    let draw = |_| draw_node(&mut rng, &rule, shape.candidates);
     let (nodes, hints): (Vec<_>, Vec<_>) = (0..shape.nodes).map(draw).unzip();
     let (words, requests, bytes) = search(shape, &nodes.concat(), &hints);
     assert_eq!(words.len(), shape.nodes);
     let [own, peer] = draw_lots(shape.nodes);
-    let noise = own.combine(&peer, shape.rule.noise_bits);
+    let noise = own.combine(&peer, rule.noise_bits);
     for (((node, hints), noise), word) in nodes.iter().zip(&hints).zip(noise).zip(&words) {
-        let expected = shape.rule.decide_vartime(node, hints, noise);
+        let expected = rule.decide_vartime(node, hints, noise);
         assert_eq!(*word, expected, "{shape:?}: {node:?} {hints:?}");
     }
     (words.iter().filter(|word| *word & 1 == 1).count(), requests, bytes)
@@ -128,7 +140,7 @@ fn the_circuit_opens_the_word_of_the_rule() {
             [(1, 1), (700, 1), (513, 2), (300, 5), (65, 9), (63, 33), (7, 240)]
         {
             all += nodes;
-            split += compare(&SearchShape { rule, nodes, candidates }, seed).0;
+            split += compare(&gain(rule, nodes, candidates), seed).0;
         }
         assert!(
             split > all / 20 && split < all - all / 20,
@@ -139,8 +151,7 @@ fn the_circuit_opens_the_word_of_the_rule() {
 
 #[test]
 fn a_wide_round_runs_in_parts() {
-    let shape =
-        SearchShape { rule: SplitRule { row_bits: 32, ..BLURRED }, nodes: 70, candidates: 1024 };
+    let shape = gain(SplitRule { row_bits: 32, ..BLURRED }, 70, 1024);
     assert_eq!([0, 1, 2].map(|part| shape.part(part)), [Some(0..63), Some(63..70), None]);
     compare(&shape, 5);
 }
@@ -151,7 +162,7 @@ fn a_usual_round_has_the_stated_cost() {
     for (rule, stated) in
         [(RULE, [197, 195, 165]), (directed, [197, 196, 166]), (BLURRED, [198, 197, 167])]
     {
-        let (_, requests, bytes) = compare(&SearchShape { rule, nodes: 60, candidates: 240 }, 6);
+        let (_, requests, bytes) = compare(&gain(rule, 60, 240), 6);
         assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, stated));
     }
 }
@@ -166,7 +177,7 @@ fn a_direction_admits_only_splits_whose_values_have_that_order() {
         [([0, 0], Some(0)), ([-1, -1], Some(0)), ([1, 1], Some(1)), ([1, -1], None)]
     {
         let hints = [NodeHints { directions: directions.into(), ..NodeHints::default() }];
-        let word = search(&SearchShape { rule, nodes: 1, candidates: 2 }, &node, &hints).0[0];
+        let word = search(&gain(rule, 1, 2), &node, &hints).0[0];
         let found = rule.read_decision(2, word);
         assert_eq!((found.winner, found.values[1] < found.values[2]), (winner, winner == Some(1)));
     }
@@ -232,7 +243,7 @@ fn noise_changes_the_values_but_not_the_winner() {
     };
     let sums: Vec<i64> = (0..200).flat_map(draw).collect();
     let [exact, blurred] = [RULE, BLURRED].map(|rule| {
-        let words = search(&SearchShape { rule, nodes: 200, candidates: 2 }, &sums, &[]).0;
+        let words = search(&gain(rule, 200, 2), &sums, &[]).0;
         Vec::from_iter(words.into_iter().map(|word| rule.read_decision(2, word)))
     });
     assert!(exact.iter().zip(&blurred).all(|(a, b)| a.winner == b.winner));
@@ -245,10 +256,11 @@ fn noise_changes_the_values_but_not_the_winner() {
 
 #[test]
 fn messages_of_a_wrong_length_are_rejected() {
-    let (shape, seeds) = (SearchShape { rule: RULE, nodes: 2, candidates: 3 }, seeds());
+    let (shape, seeds) = (gain(RULE, 2, 3), seeds());
     let inputs = (&[0; 22][..], &NoiseLots::default(), &[][..]);
     let new = |role, dealing| Evaluator::new((role, &seeds[0]), (&shape, 0), inputs, dealing);
-    let (role, blurred) = (EvaluatorRole::Searcher, SearchShape { rule: BLURRED, ..shape });
+    let (role, blurred) =
+        (EvaluatorRole::Searcher, SearchShape { rule: SearchRule::Gain(BLURRED), ..shape });
     assert!(Evaluator::new((role, &seeds[0]), (&blurred, 0), inputs, Vec::new()).is_err());
     assert!(new(EvaluatorRole::Aggregator, vec![0; 100]).is_err());
     for len in [1, 127, 129, 1 << 20] {

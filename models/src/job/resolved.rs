@@ -19,13 +19,16 @@ use crate::learn::identifiers::refuse_identifiers;
 const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the \
     job's creator and every party rebuild the rows of a rare class, such as frauds";
 
+const NOISY_SUMS_COST: &str = "the parties add noise to the sums of these trees, which finds few \
+    rare cases and needs other parties to add their share";
+
 /// A job with one workload, in which every default is chosen.
 #[derive(Clone, Debug)]
 pub struct Job {
     pub(crate) general: GeneralKeys,
     pub(crate) workload: Workload,
     pub(crate) proves_bound: bool,
-    /// What the author must change to get sealed trees, if the job has exact ones without noise.
+    /// What the author must change to get sealed or private trees, if the job has exact ones.
     pub(crate) way_to_seal: Option<String>,
 }
 
@@ -42,7 +45,8 @@ impl Job {
         self.general.max_parties
     }
 
-    /// Returns a sentence for the creator if the job trains trees from which rows can be rebuilt.
+    /// Returns a sentence for the creator if the job trains trees from which rows can be rebuilt,
+    /// or whose noise costs much.
     #[must_use]
     pub fn warn_of_exact_trees(&self) -> Option<String> {
         if self.workload.opens_exact_values() {
@@ -52,7 +56,10 @@ impl Job {
             ));
         }
         let remedy = self.way_to_seal.as_ref()?;
-        Some(format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}"))
+        Some(match self.general.privacy {
+            None => format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}"),
+            Some(_) => format!("{NOISY_SUMS_COST}; to get private trees, {remedy}"),
+        })
     }
 
     /// Rejects a schema that names people or accounts, so that it need not be sent to find out.
@@ -253,7 +260,7 @@ fn held_out_permille(keys: &GeneralKeys, workload: &Workload) -> Result<Option<u
     let Some(share) = keys.held_out else { return Ok(None) };
     let cure = match workload.held_out_fault() {
         Some(cure) => cure,
-        None if keys.privacy.is_some() => "remove it or [privacy]",
+        None if keys.privacy.is_some() && !workload.has_private_trees() => "remove it or [privacy]",
         None if !(0.01..=0.5).contains(&share) => {
             return Err(reject(format!(
                 "validation_fraction is {share}; choose one from 0.01 to 0.5"

@@ -1,10 +1,11 @@
-//! Implements the choice between sealed and exact trees, by the keys `format` and `sealed`.
+//! Implements the choice between private, sealed and exact trees, by the keys `format`, `sealed`
+//! and `privacy`.
 
 use quorate_crypto::schemes;
 use quorate_protocols::internal::{LAST_EDITION, SEALED_EDITION};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::sealed::SealingTerms;
-use quorate_protocols::workload::{BoostSpec, JobTerms, Workload};
+use quorate_protocols::workload::{BoostSpec, JobTerms, Splits, Workload};
 
 use super::defaults;
 use super::general_keys::GeneralKeys;
@@ -43,12 +44,45 @@ impl SealingChoice {
                 _ => None,
             };
         }
-        job.way_to_seal.take_if(|_| general.privacy.is_some());
         Ok(())
     }
 
-    /// Returns the trees of a new model, and the way to sealed trees if they are exact.
+    /// Returns the trees of a new model. If they are exact, it also returns the way to sealed trees,
+    /// or with noise to private ones.
     fn choose_new(
+        &self,
+        job: &GeneralKeys,
+        draft: &TreesDraft,
+    ) -> Result<(BoostSpec, Option<String>), Rejection> {
+        let written = draft.to_spec();
+        let may_be_private = self.is_current && job.privacy.is_some() && !written.is_sealed();
+        if !(may_be_private || written.is_private()) {
+            let (trees, way) = self.choose_sealed(job, draft)?;
+            return Ok((trees, way.filter(|_| job.privacy.is_none())));
+        }
+        let private = draft.to_private();
+        let mut steps = self.list_obstacles(job, &private);
+        let refusals = [
+            (self.sealed == Some(false), "remove --exact or sealed = false"),
+            (may_be_private && draft.edition.is_some(), "remove edition"),
+            (may_be_private && draft.splits == Some(Splits::Best), "remove splits"),
+            (![0, job.max_parties].contains(&job.quorum), "set quorum = max_parties"),
+        ];
+        steps.extend(refusals.into_iter().filter(|own| own.0).map(|own| own.1.to_owned()));
+        if steps.is_empty() {
+            let has_limit = draft.max_rows.is_some();
+            return Ok((if has_limit { private } else { count_all_rows(job, private) }, None));
+        }
+        let (way, holds_out) =
+            (steps.join(", and "), job.held_out.is_some() || private.held_out_permille > 0);
+        if written.is_private() || self.sealed == Some(true) || holds_out {
+            return Err(reject(format!("cannot train private trees; {way}")));
+        }
+        Ok((self.choose_sealed(job, draft)?.0, Some(way)))
+    }
+
+    /// Returns sealed trees, or exact trees and the way to sealed ones.
+    fn choose_sealed(
         &self,
         job: &GeneralKeys,
         draft: &TreesDraft,
@@ -113,7 +147,7 @@ impl SealingChoice {
             )));
         }
         if !trees.is_sealed() {
-            return Ok(Some("train a new model".to_owned()));
+            return Ok(job.privacy.is_none().then(|| "train a new model".to_owned()));
         }
         let trees = &trees.clone().share_rows(job.max_parties);
         require_none(&self.list_obstacles(job, trees), "train a new model with exact trees")?;
@@ -161,8 +195,9 @@ fn count_all_rows(job: &GeneralKeys, trees: BoostSpec) -> BoostSpec {
     let terms = JobTerms { parties: job.max_parties, ..JobTerms::default() };
     let [before, after] =
         [&trees, &raised].map(|spec| Workload::Boost(spec.clone()).settled(&terms));
-    let is_usual =
-        job.privacy.is_none() && job.scheme == defaults::scheme() && job.ring == defaults::ring();
+    let is_usual = (job.privacy.is_none() || trees.is_private())
+        && job.scheme == defaults::scheme()
+        && job.ring == defaults::ring();
     if is_usual && after.check().is_ok() && after.rounds() == before.rounds() {
         raised
     } else {

@@ -1,6 +1,6 @@
 //! Implements the table `[boost]` as its author wrote it.
 
-use quorate_protocols::internal::LAST_EDITION;
+use quorate_protocols::internal::BLURRED_EDITION;
 use quorate_protocols::workload::{BoostSpec, RealTarget, Schema, Splits, Workload};
 use serde::{Deserialize, Deserializer};
 
@@ -25,6 +25,12 @@ pub(crate) const OPEN_KEYS: [&str; 10] = [
     "edition",
     "max_rows",
 ];
+
+/// Lists the keys for which it matters whether the author wrote them. Any `splits` rules out
+/// private trees.
+fn list_deciding_keys() -> impl Iterator<Item = &'static str> {
+    OPEN_KEYS.into_iter().chain(["splits"])
+}
 
 macro_rules! define_trees_draft {
     ($($(#[$alias:meta])? $key:ident: $type:ty,)*) => {
@@ -108,7 +114,7 @@ impl TreesDraft {
         let preset = self.to_spec();
         let has_limit = preset.max_rows != self.make_format_1_defaults().max_rows;
         *self = preset.clone().into();
-        for key in OPEN_KEYS {
+        for key in list_deciding_keys() {
             let is_chosen = chosen.iter().any(|name| released_key(name.as_ref()) == key);
             if !(is_chosen || key == "max_rows" && has_limit) {
                 self.omit(key);
@@ -120,7 +126,7 @@ impl TreesDraft {
     /// Lists the written keys whose default depends on the kind of trees.
     #[must_use]
     pub fn list_chosen_keys(&self) -> Vec<&'static str> {
-        OPEN_KEYS.into_iter().filter(|key| self.is_written(key)).collect()
+        list_deciding_keys().filter(|key| self.is_written(key)).collect()
     }
 
     /// Sets the edition that exact trees get if the author names none.
@@ -141,9 +147,16 @@ impl TreesDraft {
     /// edition, unless the draft names a sealed one.
     pub(super) fn to_sealed(&self, latest: u8) -> BoostSpec {
         let written = self.to_spec();
-        let edition = if written.is_sealed() { written.edition } else { latest };
+        let edition =
+            if written.is_sealed() { written.edition } else { latest.min(BLURRED_EDITION) };
         let defaults = BoostSpec { edition, ..written }.with_sealed_defaults();
         BoostSpec { edition, ..self.fill_for_weights(defaults) }.into_sealed()
+    }
+
+    /// Returns private trees, with their defaults for the omitted keys.
+    pub(super) fn to_private(&self) -> BoostSpec {
+        let defaults = self.to_spec().with_private_defaults();
+        BoostSpec { edition: defaults.edition, ..self.fill(defaults) }
     }
 
     /// Returns exact trees, with the defaults of `format = 2` for the omitted keys.
@@ -164,7 +177,7 @@ impl TreesDraft {
     /// Lists the keys that sealing would change, as `key = value`.
     pub(super) fn list_sealed_defaults(&self) -> Vec<String> {
         let [old, new] =
-            [self.to_spec(), self.to_sealed(LAST_EDITION)].map(|trees| serde_json::json!(trees));
+            [self.to_spec(), self.to_sealed(BLURRED_EDITION)].map(|trees| serde_json::json!(trees));
         let differing =
             OPEN_KEYS.into_iter().filter(|key| *key != "edition" && old[key] != new[key]);
         differing.map(|key| format!("{} = {}", standard_key(key), new[key])).collect()

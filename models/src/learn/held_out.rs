@@ -312,6 +312,7 @@ impl Evaluation {
         let Workload::Boost(spec) = workload.whole() else { return None };
         let step = spec.step(workload.whole_round(round)).0;
         if matches!(step, BoostStep::Sketch | BoostStep::Cells)
+            || spec.is_private()
             || table.iter().all(|count| *count == 0)
         {
             return None;

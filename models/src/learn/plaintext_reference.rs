@@ -56,7 +56,7 @@ pub fn replay(
 /// From edition 6 on, so do the values of the nodes, and only the splits are found again.
 ///
 /// # Errors
-/// [`LearnError::State`] unless workload and model are boosted trees, and otherwise as [`replay`].
+/// [`LearnError::State`] unless workload and model are boosted trees that are not private, and otherwise as [`replay`].
 pub fn replay_sealed(
     workload: &Workload,
     code: &FixedPoint,
@@ -100,6 +100,9 @@ pub fn replay_sealed_with(
     let (Workload::Boost(spec), Some(known)) = (workload.whole(), model.boost()) else {
         return Err(LearnError::State);
     };
+    if spec.is_private() {
+        return Err(LearnError::State);
+    }
     let (mut state, first) = match workload {
         Workload::Next(next) => (next.state.clone(), 0),
         _ => (ModelState::of_trees(spec, known.going_on(spec, &[])), spec.first_round(0)),
@@ -127,6 +130,29 @@ pub fn replay_sealed_with(
         if core::mem::replace(&mut state, next) == state {
             break;
         }
+    }
+    Ok(state)
+}
+
+/// Retrains over all `datasets`, and returns the final state. `open` turns the sum of each round
+/// into its result, as the servers of private trees do.
+///
+/// # Errors
+/// Those of `open`, and otherwise as [`replay`].
+#[doc(hidden)]
+pub fn replay_opened<E: From<LearnError>>(
+    workload: &Workload,
+    code: &FixedPoint,
+    datasets: &BTreeMap<String, Dataset>,
+    mut open: impl FnMut(u32, &ModelState, Vec<i64>) -> Result<OpenedSum, E>,
+) -> Result<ModelState, E> {
+    let (mut state, mut kept) =
+        (ModelState::initial(workload, code, &Hash([0; 32])), Learners::new());
+    for round in 0..workload.rounds() {
+        let set = FrozenSet { round, attempt: 0, members: datasets.keys().cloned().collect() };
+        let sum = summed(workload, code, &state, &set, datasets, &mut kept)?;
+        let result = open(round, &state, sum.body)?;
+        state = state.advance(workload, round, &result).map_err(LearnError::from)?;
     }
     Ok(state)
 }

@@ -28,7 +28,7 @@ impl Manifest {
     /// that differ in a party would show what it adds.
     #[must_use]
     pub fn has_one_set(&self) -> bool {
-        self.workload.has_one_set() && self.privacy.noise().is_none()
+        self.workload.has_one_set() && self.noise_of_parties().is_none()
     }
 
     /// Whether the job opens exact counts of rows. Two such sums show by their difference what a party adds that is in

@@ -198,7 +198,16 @@ impl Manifest {
     /// The charge of a round, if the job adds noise.
     #[must_use]
     pub fn charge(&self, round: u32) -> Option<Charge> {
-        let noise = self.privacy.noise()?.clone();
-        Some(Charge { job: self.hash(), round, noise })
+        self.charged_noise().map(|noise| Charge { job: self.hash(), round, noise })
+    }
+
+    /// Returns the noise as ledgers record it. They only tell Gaussian noise, which allows a tighter
+    /// epsilon, from any other, such as the exponential mechanism of private trees.
+    pub(crate) fn charged_noise(&self) -> Option<NoiseSpec> {
+        let mut noise = self.privacy.noise()?.clone();
+        if self.workload.has_private_trees() {
+            noise.mechanism = crate::policy::Mechanism::Laplace;
+        }
+        Some(noise)
     }
 }

@@ -62,7 +62,7 @@ pub fn scale_of(noise: &NoiseSpec, sensitivity: f64, parts: u32) -> f64 {
 /// Room for one party's noise in a word of round `round`, at least 1; 0 in jobs without noise.
 #[must_use]
 pub fn word_room(manifest: &Manifest, round: u32) -> u64 {
-    let Some(noise) = manifest.privacy.noise() else { return 0 };
+    let Some(noise) = manifest.noise_of_parties() else { return 0 };
     let parts = manifest.noise_divisor().max(1);
     room_of(noise.mechanism, round_scale(&manifest.workload, noise, round, parts), parts)
 }
@@ -138,7 +138,7 @@ fn ratio(x: f64) -> Result<Ratio, DpError> {
 /// Whether the noise of every round can be drawn.
 #[must_use]
 pub fn can_be_drawn(manifest: &Manifest) -> bool {
-    let Some(noise) = manifest.privacy.noise() else { return true };
+    let Some(noise) = manifest.noise_of_parties() else { return true };
     let parts = manifest.noise_divisor();
     manifest.workload.distinct_rounds().into_iter().all(|round| {
         let scale = round_scale(&manifest.workload, noise, round, parts);
@@ -195,7 +195,7 @@ pub fn noised<R: CryptoRng>(
 ) -> Result<Zeroizing<Vec<u8>>, NoiseError> {
     let spec = manifest.payload(round).map_err(|_| NoiseError::Round(round))?;
     let (ring, code, max_rows) = (manifest.ring, &manifest.code, manifest.workload.max_rows());
-    if let Some(noise) = manifest.privacy.noise() {
+    if let Some(noise) = manifest.noise_of_parties() {
         let exact = PayloadSpec::exact(spec.kind);
         if let PayloadKind::Vector { .. } | PayloadKind::Means { .. } = exact.kind {
             let most = exact.unit(code).map_err(PayloadError::from)?;

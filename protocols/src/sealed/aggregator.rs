@@ -4,7 +4,7 @@ use quorate_crypto::kem::{CIPHERTEXT_BYTES, KemSecret};
 use quorate_crypto::keys::{ExchangeKey, Identity};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::{
-    Evaluator, EvaluatorRole, NodeHints, NoiseLots, RunSecret, SearchShape, SecretUse,
+    Evaluator, EvaluatorRole, NodeHints, NoiseLots, RunSecret, SearchRule, SearchShape, SecretUse,
 };
 use quorate_crypto::sum::Label;
 use rand_core::CryptoRng;
@@ -51,8 +51,14 @@ impl MaskedSum {
             .zip(state.boost())
             .zip(manifest.search_authorities());
         let (((spec, whole), boost), peers) = parts.ok_or_else(|| malformed("the model"))?;
-        let (hints, dropped_bits) = (boost.list_hints(spec), boost.count_dropped_bits(spec));
-        layout.shape.rule = spec.split_rule(dropped_bits);
+        let dropped_bits = boost.count_dropped_bits(spec);
+        let hints = match &mut layout.shape.rule {
+            SearchRule::Private(_) => vec![NodeHints::default(); layout.shape.nodes],
+            SearchRule::Gain(rule) => {
+                *rule = spec.split_rule(dropped_bits);
+                boost.list_hints(spec)
+            }
+        };
         if hints.len() > layout.shape.nodes {
             return Err(Rejection::new(
                 Code::CheckSlot,
@@ -65,7 +71,8 @@ impl MaskedSum {
             hints,
             dropped_bits,
             has_counts: matches!(spec.step(whole).0, BoostStep::Sketch | BoostStep::Cells)
-                || boost.counts_table(spec),
+                || boost.counts_table(spec)
+                || spec.is_private(),
             peers: peers.each_ref().map(|peer| peer.exchange),
         })
     }

@@ -8,10 +8,10 @@ use quorate_crypto::kem::KemSecret;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::{
-    self, Evaluator, EvaluatorRole, NoiseLots, RunSecret, SearchShape, SecretUse,
+    self, Evaluator, EvaluatorRole, NoiseLots, RunSecret, SearchRule, SearchShape, SecretUse,
 };
 use quorate_crypto::secret::Secret;
-use quorate_crypto::sum::{KeyedNonce, SchemeError, StepInput, SumContext};
+use quorate_crypto::sum::{KeyedNonce, Label, SchemeError, StepInput, SumContext};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{CryptoRng, SeedableRng as _};
 use serde::{Deserialize, Serialize};
@@ -53,20 +53,28 @@ fn sum_pads(
 /// Returns a function that adds an authority's noise for one `purpose` to a word. The noise follows from the label, because a repeated
 /// request must get the same bytes.
 fn prepare_noise(
-    (identity, set): (&Identity, &ComputeKey),
+    (identity, label): (&Identity, Label),
     purpose: &'static str,
     variance: f64,
 ) -> Result<impl FnMut(&mut u64) + use<>, Rejection> {
     let noise = Ratio::above(variance, 0).and_then(DiscreteGaussian::new);
     let noise = noise.map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
-    let mut rng = ChaCha20Rng::from_seed(*identity.derive_seed(purpose, &set.label.0).expose());
+    let mut rng = ChaCha20Rng::from_seed(*identity.derive_seed(purpose, &label.0).expose());
     Ok(move |word: &mut u64| *word = word.wrapping_add_signed(noise.sample(&mut rng)))
+}
+
+/// Returns a function that adds an authority's noise to each open word in turn.
+pub(super) fn prepare_open_noise(
+    round: &SealedRound,
+    source: (&Identity, Label),
+) -> Result<impl FnMut(&mut u64) + use<>, Rejection> {
+    prepare_noise(source, "quorate/sealed-noise/1", round.variance as f64)
 }
 
 /// Adds an authority's noise to its `pad` of the first sealed word, if that is a change of the validation loss.
 fn blur_loss(
     round: &SealedRound,
-    source: (&Identity, &ComputeKey),
+    source: (&Identity, Label),
     pad: Option<&mut u64>,
 ) -> Result<(), Rejection> {
     if let Some((variance, pad)) = round.loss_variance.zip(pad) {
@@ -92,9 +100,9 @@ pub fn make_key(
     let mut head = sum_pads((manifest, set), me, 0..if keeps_pads { HEAD } else { sealed.end })?;
     let mut open = sum_pads((manifest, set), me, sealed.end..sealed.end + round.open)?;
     if manifest.search_authorities().is_some_and(|both| both.iter().any(|own| own.name == *me.0)) {
-        let source = (me.1, set);
+        let source = (me.1, set.label);
         blur_loss(&round, source, head.get_mut(HEAD))?;
-        let mut add_noise = prepare_noise(source, "quorate/sealed-noise/1", round.variance as f64)?;
+        let mut add_noise = prepare_open_noise(&round, source)?;
         open.iter_mut().for_each(&mut add_noise);
         match head.get_mut(HEAD - 1) {
             Some(rows) if round.opens_rows => add_noise(rows),
@@ -131,10 +139,13 @@ fn admit(
         let why = format!("the round has {} nodes of {} candidates", shape.nodes, shape.candidates);
         return Err(Rejection::new(Code::WrongLength, why).blaming(Culprit::Aggregator));
     }
+    if matches!(shape.rule, SearchRule::Private(_)) {
+        return Ok((begin, set, claimed));
+    }
     let trees = manifest.workload.find_sealed(set.round).map(|(trees, _)| trees);
     let trees = trees.filter(|trees| trees.allow_dropped_bits().contains(&begin.dropped_bits));
     let rule = trees.ok_or_else(|| malformed("the unit"))?.split_rule(begin.dropped_bits);
-    Ok((begin, set, SearchShape { rule, ..claimed }))
+    Ok((begin, set, SearchShape { rule: SearchRule::Gain(rule), ..claimed }))
 }
 
 fn decapsulate(identity: &Identity, ciphertext: &[u8]) -> Result<KemSecret, Rejection> {
@@ -227,7 +238,7 @@ impl SearcherRun {
         // The aggregator holds the sums plus these pads.
         let mut shares =
             sum_pads((manifest, &set), (&searcher.name, identity), round.sealed.clone())?;
-        blur_loss(&round, (identity, &set), shares.first_mut())?;
+        blur_loss(&round, (identity, set.label), shares.first_mut())?;
         shares.iter_mut().for_each(|pad| *pad = pad.wrapping_neg());
         let seed =
             ServerPair::SearcherAndDealer.agree((identity, &dealer.exchange), &secret, &run)?;

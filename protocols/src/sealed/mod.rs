@@ -9,21 +9,26 @@
 mod aggregator;
 mod authority;
 mod messages;
+mod private;
 mod round;
 
 pub use aggregator::{AggregatorHalves, AggregatorRun, AggregatorStart, MaskedSum, RunProgress};
 pub use authority::{OpenedSearch, SearcherRun, deal, make_key};
 pub use messages::{Begin, OpenRun, SearchRequest};
+pub use private::{PrivateNoise, open_in_clear};
 pub use round::{SealedRound, derive_noise, read_result};
 
 pub use crate::workload::boost::blur::{REACH_WEIGHT, find_reach_cell};
-pub use crate::workload::boost::candidates::{Candidate, draw_candidates};
+pub use crate::workload::boost::candidates::{Candidate, Side, draw_candidates, draw_sides};
 pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
 pub use crate::workload::boost::precision::shorten;
+pub use crate::workload::boost::private::{FULL_ODDS, PrivateStep};
+pub use crate::workload::boost::private_bins::{CLASS_WEIGHT, PRIVATE_CELLS};
 pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, is_disabled};
 use crate::job::{AuthorityKey, Manifest};
+use crate::policy::MOST_EPSILON;
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
 
@@ -51,7 +56,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
               The servers exchange about 33 requests per round.",
     leakage: "one exact winner and up to three values with noise per node, and the counts with noise. Repeated trainings \
               average the noise away, and edition 5 has none in its values. Like every model, the trees can reveal \
-              that a known row was used.",
+              that a known row was used. Private trees open only winners and sums with noise, within their epsilon.",
     assumptions: &[
         "No two of the aggregator, the first authority and the second authority collude. Any two see the histograms.",
         "The servers and the parties follow the protocol. One that cheats can steer the opened bits, but gets no more of them.",
@@ -95,6 +100,9 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
         remedies.push("remove prove_bound".to_owned());
     }
     if remedies.is_empty() {
+        if spec.is_private() {
+            PrivateNoise::of(spec, manifest.privacy.noise(), 0)?;
+        }
         return spec.find_sealed_fault(manifest.max_parties).map_or(Ok(()), bad);
     }
     bad(format!("cannot seal the trees; {}, or set sealed = false", remedies.join(", and ")))
@@ -117,6 +125,10 @@ pub const EXACT_VALUES_REVEAL: &str = "these sealed trees have edition 5, whose 
 pub fn check_sealed_policy(manifest: &Manifest) -> Result<(), Rejection> {
     let workload = &manifest.workload;
     let fault = match workload.find_sealed(0) {
+        Some((spec, _)) if spec.is_private() => match manifest.has_enough_noise() {
+            true => return Ok(()),
+            false => format!("the job's epsilon is over {MOST_EPSILON}; ask for a lower one"),
+        },
         Some((spec, first)) => match spec.find_fine_setting(first) {
             Some(fault) => fault,
             None => return Ok(()),

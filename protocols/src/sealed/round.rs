@@ -12,9 +12,10 @@
 use core::ops::Range;
 
 use quorate_crypto::keys::Identity;
-use quorate_crypto::search::{NodeNoise, NoiseLots, SearchShape, count_node_words};
+use quorate_crypto::search::{NodeNoise, NoiseLots, SearchRule, SearchShape};
 use quorate_crypto::sum::Label;
 
+use super::private::PrivateNoise;
 use crate::checks::{Check, LaterCheck, holds};
 use crate::job::Manifest;
 use crate::model::ModelState;
@@ -66,32 +67,48 @@ impl SealedRound {
         let (words, open) =
             (size(manifest.trimmed_shape(round, submitted)?.dim), size(spec.count_open(whole)));
         let (sealed, candidates) = (HEAD..words - open, spec.count_candidates());
+        let (rule, variance) = if spec.is_private() {
+            let noise = PrivateNoise::of(spec, manifest.privacy.noise(), whole)?;
+            (SearchRule::Private(noise.choice), noise.variance)
+        } else {
+            let rule = spec.split_rule(spec.most_dropped_bits());
+            (SearchRule::Gain(rule), spec.noise_variance(whole, round == 0))
+        };
+        let nodes = sealed.len() / rule.count_node_words(candidates);
         Ok(Self {
-            shape: SearchShape {
-                rule: spec.split_rule(spec.most_dropped_bits()),
-                nodes: sealed.len() / count_node_words(candidates),
-                candidates,
-            },
+            shape: SearchShape { rule, nodes, candidates },
             sealed,
             open,
             decisions: size(spec.count_searched_nodes(whole)),
-            variance: spec.noise_variance(whole, round == 0),
+            variance,
             loss_variance: spec.find_loss_variance(whole - round, whole),
-            opens_rows: round == 0,
+            opens_rows: round == 0 && !spec.is_private(),
         })
     }
 
-    /// Returns an evaluator's lots for the noise in the values (R8). A change of the validation loss has its own noise.
+    /// Returns an evaluator's lots for the noise in the values (R8), or in the scores of private trees. A change of the validation loss has its own noise.
     ///
     /// # Security
     /// The lots follow from the evaluator's secret key and the label, so every run of a round has the same noise.
     pub(super) fn derive_lots(&self, evaluator: &Identity, label: Label) -> NoiseLots {
-        let nodes = if self.shape.rule.noise_bits > 0 { self.shape.nodes } else { 0 };
+        let SearchShape { rule, nodes, candidates } = self.shape;
+        let nodes = match rule {
+            SearchRule::Gain(rule) => nodes * usize::from(rule.noise_bits > 0),
+            SearchRule::Private(rule) => {
+                let seed = evaluator.derive_seed("quorate/score-noise/1", &label.0);
+                return NoiseLots::derive_gumbels(&seed, rule, (nodes, candidates));
+            }
+        };
         let spared = match LaterCheck::ValueNoise.is_disabled() {
             true => nodes,
             false => usize::from(self.loss_variance.is_some()),
         };
         NoiseLots::derive(&evaluator.derive_seed("quorate/value-noise/1", &label.0), nodes, spared)
+    }
+
+    /// Returns the deviation of both authorities' noise in an open word.
+    pub(super) const fn find_deviation(&self) -> i64 {
+        self.variance.saturating_mul(2).isqrt().cast_signed()
     }
 
     /// Returns the length of the round's result, in bytes.
@@ -141,15 +158,19 @@ impl Manifest {
 
 /// Reads the result of a round of sealed trees. Any words of the right length are a result.
 ///
+/// For private trees, the sum ends with the deviation of its open words, which follows from the manifest.
+///
 /// # Errors
 /// [`Code::CheckSlot`] for another length.
 pub fn read_result(manifest: &Manifest, round: u32, bytes: &[u8]) -> Result<OpenedSum, Rejection> {
-    if bytes.len() as u64 != SealedRound::of(manifest, round, 0)?.result_bytes() {
+    let layout = SealedRound::of(manifest, round, 0)?;
+    if bytes.len() as u64 != layout.result_bytes() {
         return Err(Rejection::new(
             Code::CheckSlot,
             "the result of sealed trees has a wrong length",
         ));
     }
-    let mut words = read_words(bytes).skip(HEAD - 1).map(u64::cast_signed);
+    let deviation = manifest.workload.has_private_trees().then(|| layout.find_deviation());
+    let mut words = read_words(bytes).skip(HEAD - 1).map(u64::cast_signed).chain(deviation);
     Ok(OpenedSum { rows: words.next().unwrap_or(0).max(0).unsigned_abs(), body: words.collect() })
 }

@@ -177,7 +177,10 @@ impl Summed for NextSpec {
         Some(Workload::Next(Box::new(Self { workload, ..self.clone() })))
     }
 
-    fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
+    fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
+        if self.workload.has_private_trees() {
+            return self.workload.noise_fault(noise);
+        }
         Some("a training with noise cannot continue from a model; remove [privacy]")
     }
 

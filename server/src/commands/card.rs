@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorate_client::learn::model_document::{ModelDocument, ModelOrigin};
+use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{ColumnKind, Missing, Quantity};
+use quorate_protocols::workload::{ColumnKind, Missing, Quantity, Workload};
 use quorate_service::say;
 
 /// What a sealed job has in place of differential privacy.
@@ -21,8 +22,17 @@ pub(super) const NOISY_FIGURES: &str = "a sealed job counts its validation rows 
     figures are approximate: with 100 cases, the average precision is often off by 0.1";
 
 /// Returns the limits of a sealed job's promise. `authorities` are in the order of the manifest.
-pub(super) fn describe_trust<'a>(mut authorities: impl Iterator<Item = &'a Name>) -> String {
+pub(super) fn describe_trust<'a>(
+    workload: &Workload,
+    mut authorities: impl Iterator<Item = &'a Name>,
+) -> String {
     let [searcher, dealer] = [(); 2].map(|()| authorities.next().map_or("unknown", Name::as_str));
+    if workload.has_private_trees() {
+        return format!(
+            "This assumes that the aggregator, the searcher {searcher} and the dealer {dealer} follow the protocol, and \
+             that no two of them collude."
+        );
+    }
     format!(
         "This assumes honest roles: a cheating server or party can steer the opened bits. Any two of the \
          aggregator, the searcher {searcher} and the dealer {dealer} together can see the histograms, and either of these \
@@ -105,7 +115,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     match &model.noise {
         None if is_sealed => writeln!(out, "- Differential privacy: {SEALED_NOISE}")?,
         None => writeln!(out, "- Differential privacy: none, the sums are exact")?,
-        Some(noise) => writeln!(out, "- Differential privacy: {}", spent(noise, rounds)?)?,
+        Some(noise) => writeln!(out, "- Differential privacy: {}", spent(noise, model)?)?,
     }
     if let Some(bound) = describe_bound(model) {
         writeln!(out, "- Bound on each party's contribution: {bound}")?;
@@ -187,7 +197,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
     let lead = if is_sealed { "The job opened" } else { "The opened sums reveal" };
     writeln!(out, "## What the job revealed\n\n{lead} {}.\n", plain(&model.workload.tells()))?;
     if is_sealed {
-        writeln!(out, "{}\n", plain(&describe_trust(model.authorities.iter())))?;
+        writeln!(out, "{}\n", plain(&describe_trust(&model.workload, model.authorities.iter())))?;
     }
     if let Some(origin) = &model.provenance.origin {
         let job = origin
@@ -245,12 +255,20 @@ pub(super) fn trees_from(model: &ModelDocument, origin: &ModelOrigin) -> String 
     })
 }
 
-/// What the noise of so many opened sums costs.
-pub(super) fn spent(noise: &NoiseSpec, sums: usize) -> anyhow::Result<String> {
-    let epsilon = noise.epsilon_of(u32::try_from(sums).unwrap_or(u32::MAX));
+/// What the noise of a model's opened sums costs.
+pub(super) fn spent(noise: &NoiseSpec, model: &ModelFile) -> anyhow::Result<String> {
+    let epsilon = noise.epsilon_of(u32::try_from(model.history.len()).unwrap_or(u32::MAX));
+    let rest = match &model.workload {
+        Workload::Boost(trees)
+            if trees.is_private() && (trees.rounds() as usize) > model.history.len() =>
+        {
+            ", for this job alone; earlier jobs of the same model add to it"
+        }
+        _ => "",
+    };
     let unit = serde_json::to_value(noise.unit)?;
     let unit = unit.as_str().unwrap_or("unit");
-    Ok(format!("epsilon {epsilon:.3} at delta {:e}, per {unit}", noise.delta))
+    Ok(format!("epsilon {epsilon:.3} at delta {:e}, per {unit}{rest}", noise.delta))
 }
 
 /// In how many opened sums each party is.

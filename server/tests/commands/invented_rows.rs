@@ -8,7 +8,7 @@ const TRAIN: &str = "--train s.toml --parties 3";
 /// One round of trees, which has few leaves.
 const SHORT: &str = "--rounds 2 --depth 1";
 
-fn train(world: &mut Testbed, job: &str) {
+pub(super) fn train(world: &mut Testbed, job: &str) {
     for name in BANKS {
         world.start(name, &format!("party --config {name}.toml --job {job}"));
     }

@@ -27,6 +27,7 @@ mod messages;
 mod monthly;
 mod operations;
 mod own_rows;
+mod private_trees;
 mod proxy;
 mod queue;
 mod readme;

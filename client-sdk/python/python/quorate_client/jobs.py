@@ -72,6 +72,15 @@ def _without_none(**keys: Any) -> dict[str, Any]:
     return {key: value for key, value in keys.items() if value is not None}
 
 
+def _spend(spec: JobSpec, epsilon: float | None, data_set: str) -> dict[str, Any]:
+    """Returns the key `privacy` of a job that spends `epsilon`."""
+    if epsilon is None:
+        return {}
+    if spec.privacy is not None:
+        raise ValueError("epsilon and privacy are both set; remove one of them")
+    return {"privacy": {"epsilon": epsilon, "data_set": data_set}}
+
+
 @dataclass(frozen=True, kw_only=True)
 class JobSpec:
     """The settings that every job has.
@@ -276,6 +285,8 @@ class Boost(JobSpec):
         patience: Number of trees without a lower validation loss after which the training stops.
         validation_date: Column of dates or times. Every party validates on its newest rows instead of random ones.
         monotone: Numeric columns with which the score must not fall (1) or rise (-1), such as `{"amount": 1}`.
+        epsilon: Privacy budget that the job spends. Trees on two classes are then private.
+        data_set: Name under which the authorities track that budget.
     """
 
     schema: Schema
@@ -290,6 +301,8 @@ class Boost(JobSpec):
     patience: int | None = field(default=None, kw_only=True)
     validation_date: str | None = field(default=None, kw_only=True)
     monotone: Mapping[str, int] | None = field(default=None, kw_only=True)
+    epsilon: float | None = field(default=None, kw_only=True)
+    data_set: str = field(default="default", kw_only=True)
 
     def _written_tree_keys(self) -> list[str]:
         named = _without_none(trees=self.trees, depth=self.depth, colsample=self.colsample)
@@ -297,7 +310,8 @@ class Boost(JobSpec):
         return [*chosen, *self.options]
 
     def _general_keys(self) -> dict[str, Any]:
-        return _without_none(sealed=self.sealed) | self._roles() | super()._general_keys()
+        keys = _without_none(sealed=self.sealed) | _spend(self, self.epsilon, self.data_set)
+        return keys | self._roles() | super()._general_keys()
 
     def _roles(self) -> dict[str, Any]:
         """Returns the general keys that name columns."""
@@ -340,11 +354,18 @@ class Continue(JobSpec):
 
     Args:
         model: The finished model.
-        rounds: Number of additional trees or rounds. The default is a fifth of the trees, or as many rounds as before.
+        rounds: Number of additional trees or rounds. The default is a fifth of the trees, three private
+            trees, or as many rounds as before.
+        epsilon: Privacy budget that further private trees spend, on the data set of the model.
     """
 
     model: Model
     rounds: int | None = None
+    epsilon: float | None = field(default=None, kw_only=True)
+
+    def _general_keys(self) -> dict[str, Any]:
+        noise = self.model.document.get("noise") or {"data_set": "default"}
+        return _spend(self, self.epsilon, noise["data_set"]) | super()._general_keys()
 
     def table(self) -> dict[str, Any]:
         """Returns the key `next`."""
@@ -370,6 +391,8 @@ class Tune(JobSpec):
         return None if is_exact else self.training._written_tree_keys()
 
     def _general_keys(self) -> dict[str, Any]:
+        if isinstance(self.training, Boost) and self.training.epsilon is not None:
+            raise ValueError("a tuning has no noise, so it cannot keep to epsilon; remove epsilon")
         roles = self.training._roles() if isinstance(self.training, Boost) else {}
         return roles | super()._general_keys()
 

@@ -32,10 +32,10 @@ const TREES_PER_PASS: usize = 4;
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct BinnedBlock {
     /// Empty while the columns are `spilled`.
-    columns: Arc<[BinnedColumn]>,
+    pub(super) columns: Arc<[BinnedColumn]>,
     #[serde(skip)]
     spilled: Option<(Arc<Scratch>, Arc<Piece>)>,
-    labels: Vec<u32>,
+    pub(super) labels: Vec<u32>,
     /// The weight of each row, or nothing if the schema has no weights.
     weights: Vec<i64>,
     /// Of each row a number by which its slopes are rounded; empty where each is rounded to the nearest one.

@@ -1,5 +1,6 @@
 //! What the rows of a party add to the sums of a round.
 
+mod private;
 mod sealed;
 
 use std::sync::{Arc, OnceLock};
@@ -74,6 +75,8 @@ impl Booster {
     ) -> Result<(u64, Vec<i64>), LearnError> {
         let (boost, (counted, mut body)) = (trees(state)?, split_count(words));
         let weights = match spec.step(boost.round).0 {
+            // No noise covers the row count of private trees.
+            _ if spec.is_private() => return Ok((0, private::finish(spec, boost, body))),
             _ if spec.is_sealed() => return Ok((counted, sealed::finish(spec, boost, body)?)),
             BoostStep::Sketch => spec.target_cells(),
             BoostStep::Level(_) | BoostStep::Last if spec.validates_in(boost.round) => {
@@ -104,6 +107,7 @@ impl Booster {
         };
         own.round = boost.round;
         let mut words = match step {
+            _ if spec.is_private() => own.private(spec, boost, rows),
             _ if spec.is_sealed() => own.sealed(spec, boost, rows),
             BoostStep::Sketch => own.sketch(spec, rows),
             BoostStep::Cells => {

@@ -59,6 +59,8 @@ pub(super) fn explain(
 
 /// Trees that are added to so many.
 const OLD_FOR_ONE: u32 = 5;
+/// Private trees that are added, which suit a month's part of a year's budget.
+const PRIVATE_TREES: u32 = 3;
 
 /// A party in the training of boosted trees.
 struct BoostLearner {
@@ -218,6 +220,7 @@ impl Learner for BoostLearner {
         let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
         let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
         // A party on its own needs no sealing, and would search all thresholds.
+        let own = if own.is_private() { own.with_exact_defaults() } else { own };
         let own = if own.is_sealed() { own.into_exact() } else { own };
         Ok(Some(HeldOutParts { seen, held_out, own: Workload::Boost(own) }))
     }
@@ -235,7 +238,9 @@ impl Learner for BoostLearner {
         let boost = trees(state)?;
         let grown = boost.chosen(&self.spec);
         let trees = u32::try_from(grown.len() / self.spec.outputs()).unwrap_or(u32::MAX);
-        let more = more.unwrap_or((trees / OLD_FOR_ONE).max(10));
+        let usual =
+            if self.spec.is_private() { PRIVATE_TREES } else { (trees / OLD_FOR_ONE).max(10) };
+        let more = more.unwrap_or(usual);
         let spec = BoostSpec { trees: trees.saturating_add(more), ..self.spec.clone() };
         let state = ModelState::of_trees(&spec, boost.going_on(&spec, grown));
         Ok(Continued { first: spec.first_round(trees), workload: Workload::Boost(spec), state })

@@ -61,7 +61,7 @@ pub(super) enum PlanStep<'a> {
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct BlockProgress {
     /// Number of trees in the scores.
-    trained: usize,
+    pub(super) trained: usize,
     /// The bundles whose slopes the blocks keep, each with the round whose scores gave them.
     pub(super) slopes: BTreeMap<u32, u32>,
 }

@@ -1,6 +1,7 @@
 mod blocks;
 mod blurred;
 mod monotone;
+mod private;
 mod roles;
 mod sealed;
 

@@ -53,7 +53,7 @@ impl BankRecords {
             .map(|(.., step)| (step.round, step.attempt))
             .collect();
         job.unused_submissions = unused.intersection(&aborted).copied().collect();
-        if let Some(noise) = audit.manifest.as_ref().and_then(|manifest| manifest.privacy.noise())
+        if let Some(noise) = &audit.manifest.as_ref().and_then(|manifest| manifest.charged_noise())
             && !rounds.is_empty()
         {
             let booked = list_charged(self.charges.get(&audit.job), noise);

@@ -253,7 +253,8 @@ impl<'a> JobAudit<'a> {
         if is_selected {
             self.check_gaps(report);
         }
-        let noise = self.manifest.as_ref().and_then(|manifest| manifest.privacy.noise());
+        let noise = self.manifest.as_ref().and_then(|manifest| manifest.charged_noise());
+        let noise = noise.as_ref();
         let (mut charged, mut aborted) = (None, BTreeSet::new());
         for (log, entries) in self.list_logs() {
             let service = &log.service;

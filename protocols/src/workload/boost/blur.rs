@@ -53,15 +53,16 @@ impl Workload {
     #[doc(hidden)]
     #[must_use]
     pub fn opens_exact_values(&self) -> bool {
-        self.find_sealed(0).is_some_and(|(trees, _)| !trees.is_blurred())
+        self.find_sealed(0).is_some_and(|(trees, _)| !trees.is_blurred() && !trees.is_private())
     }
 
     /// Returns how often this workload counts as a sealed training. Many values average the noise
-    /// away, whether one job opens them or several.
+    /// away, whether one job opens them or several. Private trees have a budget instead.
     #[doc(hidden)]
     #[must_use]
     pub fn count_sealed_trainings(&self) -> u64 {
-        let Some((spec, _)) = self.find_sealed(0) else { return 0 };
+        let counted = self.find_sealed(0).filter(|_| !self.has_private_trees());
+        let Some((spec, _)) = counted else { return 0 };
         let known = self.find_starting_model().map_or(0, |model| model.sealed_trees().len());
         let trees = u64::from(spec.trees).saturating_sub((known / spec.outputs()) as u64);
         let leaves = trees.saturating_mul(2u64.saturating_pow(spec.depth));

@@ -24,6 +24,9 @@ const MOST_LEVELS: u64 = 128;
 /// Most candidates of a node. A wider table has fewer for each column.
 const MOST_CANDIDATES: u64 = 1024;
 
+/// Candidates of each side in a column of private trees, unless the table is wide.
+const SIDE_CANDIDATES: usize = 21;
+
 /// A split that a sealed tree may choose, with the meanings of [`BoostSplit`](super::BoostSplit).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -33,6 +36,14 @@ pub struct Candidate {
     pub missing_left: bool,
     /// Whether the column is a category.
     pub is_level: bool,
+}
+
+/// A candidate of private trees: a split, and the side of it that is to hold the positive rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Side {
+    pub split: Candidate,
+    pub is_right: bool,
 }
 
 /// Returns the number of candidates that a category with so many values may have.
@@ -45,12 +56,20 @@ impl BoostSpec {
     #[doc(hidden)]
     #[must_use]
     pub fn count_candidates(&self) -> usize {
+        if self.is_private() {
+            return 2 * self.count_side_candidates() * self.columns_of_tree();
+        }
         let of_column = |levels: Option<u64>| {
             levels.map_or(THRESHOLDS, |levels| levels.min(allow_levels(levels)))
         };
         let (all, columns) = (self.features().map(of_column).sum::<u64>(), self.features().count());
         let share = (all * self.columns_of_tree() as u64).div_ceil(columns.max(1) as u64);
         usize::try_from(share.clamp(1, MOST_CANDIDATES)).unwrap_or(1)
+    }
+
+    fn count_side_candidates(&self) -> usize {
+        let room = MOST_CANDIDATES / self.columns_of_tree() as u64;
+        usize::try_from(room).unwrap_or(1).clamp(1, SIDE_CANDIDATES)
     }
 }
 
@@ -82,16 +101,18 @@ impl ColumnSplits {
             let [start, end] = [range, range + 1].map(|at| at * self.count() / self.drawn);
             start + below(rng, end - start)
         }));
-        splits.into_iter().map(|split| {
-            let value = u32::try_from(split >> u8::from(self.has_missing)).unwrap_or(0);
-            let is_left = if self.has_missing { split % 2 == 1 } else { self.usual_bin <= value };
-            Candidate {
-                column: self.column,
-                value: value + u32::from(!self.is_level),
-                missing_left: !self.is_level && is_left,
-                is_level: self.is_level,
-            }
-        })
+        splits.into_iter().map(|split| self.make_candidate(split))
+    }
+
+    fn make_candidate(&self, split: u64) -> Candidate {
+        let value = u32::try_from(split >> u8::from(self.has_missing)).unwrap_or(0);
+        let is_left = if self.has_missing { split % 2 == 1 } else { self.usual_bin <= value };
+        Candidate {
+            column: self.column,
+            value: value + u32::from(!self.is_level),
+            missing_left: !self.is_level && is_left,
+            is_level: self.is_level,
+        }
     }
 
     /// Returns whether the column has more thresholds than the tree draws.
@@ -183,6 +204,43 @@ fn focus(columns: &mut [ColumnSplits], complete: &[BoostTree], rng: &mut ChaCha2
     }
 }
 
+/// Returns the splits of each column that tree number `iteration` of each output may use.
+fn list_columns(spec: &BoostSpec, boost: &Boost, iteration: u32) -> Vec<ColumnSplits> {
+    let (mut cuts, mut columns) = (boost.cuts.iter(), Vec::new());
+    let mut middles = boost.read_landmarks(spec).unwrap_or_default().iter().copied();
+    for ((column, levels), is_used) in (0..).zip(spec.features()).zip(tree_columns(spec, iteration))
+    {
+        let own = if levels.is_some() { &[] } else { cuts.next().map_or(&[][..], Vec::as_slice) };
+        let (values, has_missing) =
+            (levels.unwrap_or(own.len() as u64), own.last() == Some(&MISSING_CUT));
+        let is_level = levels.is_some();
+        // Without a sketch, the centre of the range stands for the median.
+        let centre = || own.partition_point(|cut| *cut <= Buckets::place(0.0)).try_into().ok();
+        let middle = (!is_level && spec.has_landmarks()).then(|| middles.next().or_else(centre));
+        let (usual_bin, drawn, near) = (middle.flatten().unwrap_or(0), 0, BTreeSet::new());
+        let splits = ColumnSplits { column, is_level, values, has_missing, usual_bin, drawn, near };
+        columns.extend(is_used.then_some(splits));
+    }
+    columns
+}
+
+/// Returns the candidates of all nodes in the next round of private trees.
+///
+/// Every column has the same number of them, and repeats its splits if it has fewer. So the
+/// exponential mechanism favours no column for its many values.
+#[must_use]
+pub fn draw_sides(spec: &BoostSpec, boost: &Boost) -> Vec<Side> {
+    let mut rng = seeded("quorate/boost-sides/1", spec, &encode(&(boost.round, boost.base)));
+    let (ranges, mut sides) = (spec.count_side_candidates() as u64, Vec::new());
+    for own in list_columns(spec, boost, spec.growing(boost.round).start) {
+        for (range, is_right) in (0..ranges).flat_map(|range| [(range, false), (range, true)]) {
+            let split = (range * own.count() + below(&mut rng, own.count())) / ranges;
+            sides.push(Side { split: own.make_candidate(split), is_right });
+        }
+    }
+    sides
+}
+
 /// Returns the candidates of a tree, by its number among all trees. Room that a column with few values leaves goes to the others.
 ///
 /// # Security
@@ -195,21 +253,7 @@ pub fn draw_candidates(spec: &BoostSpec, boost: &Boost, tree: usize) -> Vec<Cand
     let sums = spec.is_blurred().then(|| Vec::from_iter(boost.cuts.iter().map(add_up)));
     let noise = sums.as_ref().unwrap_or(&boost.cuts);
     let mut rng = seeded("quorate/boost-candidates/1", spec, &encode(&(tree as u64, noise)));
-    let (mut cuts, mut columns) = (boost.cuts.iter(), Vec::new());
-    let mut middles = boost.read_landmarks(spec).unwrap_or_default().iter().copied();
-    for ((column, levels), is_used) in (0..).zip(spec.features()).zip(tree_columns(spec, iteration))
-    {
-        let own = if levels.is_some() { &[] } else { cuts.next().map_or(&[][..], Vec::as_slice) };
-        let (values, has_missing) =
-            (levels.unwrap_or(own.len() as u64), own.last() == Some(&MISSING_CUT));
-        let is_level = levels.is_some();
-        // Without a sketch, the centre of the range stands for the median.
-        let centre = || own.partition_point(|cut| *cut <= Buckets::place(0.0)).try_into().ok();
-        let middle = (!is_level && spec.is_blurred()).then(|| middles.next().or_else(centre));
-        let (usual_bin, drawn, near) = (middle.flatten().unwrap_or(0), 0, BTreeSet::new());
-        let splits = ColumnSplits { column, is_level, values, has_missing, usual_bin, drawn, near };
-        columns.extend(is_used.then_some(splits));
-    }
+    let mut columns = list_columns(spec, boost, iteration);
     let all: u64 = columns.iter().map(ColumnSplits::count).sum();
     let mut room = all.min(spec.count_candidates() as u64);
     // The columns take turns from a random one on, so that none is left out of every tree.

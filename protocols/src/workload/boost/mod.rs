@@ -9,6 +9,8 @@ mod layout;
 mod monotone;
 pub(crate) mod noisy_bins;
 pub(crate) mod precision;
+pub(crate) mod private;
+pub(crate) mod private_bins;
 pub(crate) mod rules;
 mod schedule;
 pub(crate) mod sealed;
@@ -44,7 +46,7 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     python_method: "fit",
     examples: &[example!("boost"), example!("boost-private")],
     documentation: r#"
-[Sealed trees](training.md#boosted-trees) open only the model. Exact trees open histograms, and the rest of this section
+[Private and sealed trees](training.md#boosted-trees) open only the model. Exact trees open histograms, and the rest of this section
 describes them.
 
 Apart from rounding, exact trees are the same as if one party had all the rows. The first two rounds sum
@@ -65,8 +67,8 @@ The sums describe nodes and bins with few rows, and two sums that differ by one 
 Without `[privacy]`, the rules for [exact counts](#exact-counts) therefore apply. Every party of the job must contribute
 to every sum, and there must be at least `colluders` + 3 parties.
 
-With `[privacy]`, the unit must be `record` and the mechanism must be `gaussian`. For the best results, use
-`splits = "random"`, a `learning_rate` of 0.3 and an `l2` of about 50.
+With `[privacy]`, the unit must be `record` and the mechanism must be `gaussian`. If the trees cannot be
+[private](privacy.md#private-trees), use `splits = "random"`, a `learning_rate` of 0.3 and an `l2` of about 50.
 
 Training again on unchanged tables with other settings reveals more about how the rows lie between two splits. Search
 for settings with [`[tune]`](#tune) first.
@@ -117,7 +119,7 @@ pub struct BoostSpec {
     #[serde(default = "defaults::bins")]
     pub bins: u32,
     /// Whether the bins follow the parties' rows. Otherwise they follow the declared range and widen by a constant
-    /// factor from its centre. A job with `[privacy]` always uses `false`. Default: `true`.
+    /// factor from its centre. With `[privacy]`, only private trees can use `true`. Default: `true`.
     #[serde(default = "defaults::sketch")]
     pub sketch: bool,
     /// Factor by which each tree is scaled. Default: `0.1`. Limits: 10^-6 to 10.
@@ -155,7 +157,7 @@ pub struct BoostSpec {
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// Version of the rules for bins, leaves and the order of growth. With 6, the trees are sealed and their values carry noise.
+    /// Version of the rules for bins, leaves and the order of growth. With 7, the trees are private. With 6, they are sealed and their values carry noise.
     /// With 5, they are sealed without that noise. With 4, four trees begin in every round, and with 3
     /// one tree. With 2, trees grow one after another, which parties of earlier versions can do too. Existing jobs and models
     /// keep their version. Default: 4 or 3 in a job file with the scheme `pad`, otherwise 2.
@@ -628,11 +630,15 @@ impl Summed for BoostSpec {
     }
 
     fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
-        if self.is_sealed() {
+        if self.is_sealed() && !self.is_private() {
             return Some("sealed trees take no [privacy]; remove it, or set sealed = false");
         }
         if noise.unit == Unit::Party {
             return Some("trees hide records, not parties");
+        }
+        if self.is_private() {
+            let is_gaussian = noise.mechanism == Mechanism::Gaussian;
+            return (!is_gaussian).then_some("private trees choose their noise; remove mechanism");
         }
         if self.sketch {
             return Some("a job with noise cannot use a sketch; set sketch = false");
@@ -650,6 +656,13 @@ impl Summed for BoostSpec {
     }
 
     fn tells(&self) -> String {
+        if self.is_private() {
+            return format!(
+                "{} private trees, and counts of each numeric column and of each class. All of these carry the servers' \
+                 noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload",
+                self.trees
+            );
+        }
         if self.is_sealed() {
             return format!(
                 "up to {} trees whose values {}, and counts with noise: of each numeric column without the class, of each \
@@ -672,6 +685,7 @@ impl Summed for BoostSpec {
 
     fn name(&self) -> &'static str {
         match self.splits {
+            Splits::Best if self.is_private() => "private boosted trees",
             Splits::Best if self.is_sealed() => "sealed boosted trees",
             Splits::Best => "boosted trees",
             Splits::Random => "boosted trees with splits that were drawn",
@@ -684,8 +698,8 @@ impl Summed for BoostSpec {
 
     fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let held_out_permille = terms.held_out_permille.unwrap_or(self.held_out_permille);
-        // A sketch with noise would tell nothing.
-        let sketch = self.sketch && !terms.has_noise;
+        // The sketch of exact trees would drown in noise.
+        let sketch = self.sketch && (!terms.has_noise || self.is_private());
         let settled = Self { held_out_permille, sketch, ..self.clone() }.with_room(terms);
         Some(Workload::Boost(settled.with_current_edition(terms.has_noise)))
     }

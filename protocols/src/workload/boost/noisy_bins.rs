@@ -17,7 +17,7 @@ pub const SKETCH_CELLS: usize = 256;
 #[expect(clippy::cast_possible_truncation, reason = "1,389 buckets")]
 pub(super) const MISSING_CUT: u32 = (Buckets::COUNT as u32) << 16;
 /// Places between two cuts, at least. A cut much closer to a value could fall on its other side in single precision.
-const GRID: u32 = 128;
+pub(super) const GRID: u32 = 128;
 /// Eighths by which the wanted number of bins may exceed the limit.
 const SPARE_STEPS: u32 = 16;
 /// New cuts within one cell from which the cell counts as crowded.
@@ -32,7 +32,7 @@ pub(super) fn variance(spec: &BoostSpec) -> u64 {
     (u64::from(ROUNDS) * count_numbers(spec) + of_target).max(36)
 }
 
-fn count_numbers(spec: &BoostSpec) -> u64 {
+pub(super) fn count_numbers(spec: &BoostSpec) -> u64 {
     spec.features().filter(Option::is_none).count() as u64
 }
 
@@ -200,6 +200,12 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
     }
 }
 
+impl BoostSpec {
+    pub(super) const fn has_landmarks(&self) -> bool {
+        self.is_blurred() || self.is_private()
+    }
+}
+
 impl Boost {
     /// Returns the landmarks, once the sketches have found them.
     pub(super) fn read_landmarks(&self, spec: &BoostSpec) -> Option<&[u32]> {
@@ -208,7 +214,7 @@ impl Boost {
 
     /// Returns the cuts of the numeric columns, or `None` if the landmarks do not suit `spec`.
     pub(super) fn read_column_cuts(&self, spec: &BoostSpec) -> Option<&[Vec<u32>]> {
-        if !(spec.is_blurred() && spec.sketch) {
+        if !(spec.has_landmarks() && spec.sketch) {
             return Some(&self.cuts);
         }
         let (landmarks, cuts) = self.cuts.split_last()?;

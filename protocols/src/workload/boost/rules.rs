@@ -15,8 +15,10 @@ pub const BOOST_EDITION: u8 = 4;
 pub const SEALED_EDITION: u8 = 5;
 /// The rules of sealed trees whose values carry noise.
 pub const BLURRED_EDITION: u8 = 6;
+/// The rules of private trees: sealed trees with differential privacy.
+pub const PRIVATE_EDITION: u8 = 7;
 /// The highest edition that this version knows.
-pub const LAST_EDITION: u8 = BLURRED_EDITION;
+pub const LAST_EDITION: u8 = PRIVATE_EDITION;
 
 /// The rules that an edition stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +37,8 @@ pub struct TreeRules {
     /// Whether sealed values carry noise, a numeric target's gradients are clipped to match it, and
     /// candidates follow the earlier splits.
     pub is_blurred: bool,
+    /// Whether the exponential mechanism chooses the splits, and a further round opens the leaves.
+    pub is_private: bool,
 }
 
 /// How numbers are cut into bins.
@@ -83,10 +87,12 @@ impl TreeRules {
             STAGGERED_EDITION => (Fine, Bounded, Staggered, true, false),
             BOOST_EDITION => (Fine, Bounded, Bundled, true, false),
             SEALED_EDITION | BLURRED_EDITION => (Noisy, Bounded, Bundled, true, true),
+            PRIVATE_EDITION => (Noisy, Bounded, Sequential, true, true),
             _ => (Coarse, Plain, Sequential, false, false),
         };
         let is_blurred = trees.edition == BLURRED_EDITION;
-        Self { binning, splitting, growth, names_trees, is_sealed, is_blurred }
+        let is_private = trees.edition == PRIVATE_EDITION;
+        Self { binning, splitting, growth, names_trees, is_sealed, is_blurred, is_private }
     }
 }
 

@@ -6,8 +6,6 @@
 
 use core::ops::Range;
 
-use quorate_crypto::search::count_node_words;
-
 use super::rules::{Binning, Growth, TreeRules};
 use super::{BoostSpec, MAX_BOOST_DEPTH, Splits, noisy_bins};
 
@@ -45,6 +43,7 @@ impl BoostSpec {
     /// Returns the number of rounds that one tree takes.
     pub(super) const fn tree_rounds(&self) -> u32 {
         match self.splits {
+            Splits::Best if self.is_private() => self.depth.saturating_add(1),
             Splits::Best if self.depth > 0 => self.depth,
             _ => 1,
         }
@@ -93,8 +92,7 @@ impl BoostSpec {
     /// in a round of its own.
     #[must_use]
     pub const fn rounds(&self) -> u32 {
-        let last =
-            (self.held_out_permille > 0) as u32 + (self.is_sealed() && self.patience > 0) as u32;
+        let last = self.opens_validation() as u32 + (self.is_sealed() && self.patience > 0) as u32;
         self.growing_rounds().saturating_add(last)
     }
 
@@ -125,20 +123,23 @@ impl BoostSpec {
         (BoostStep::Level(round - self.first_round(oldest)), oldest)
     }
 
+    /// Returns whether a job counts its validation rows. Those of private trees serve only their owner.
+    pub(super) const fn opens_validation(&self) -> bool {
+        self.held_out_permille > 0 && !self.is_private()
+    }
+
     /// Returns whether a round counts the validation rows: before the first tree, and whenever another tree is complete.
     #[must_use]
     pub const fn validates_in(&self, round: u32) -> bool {
         let has_new_tree = self.growing(round).start > self.growing(round.saturating_sub(1)).start;
-        self.held_out_permille > 0 && (round == self.sketches() || has_new_tree)
+        self.opens_validation() && (round == self.sketches() || has_new_tree)
     }
 
     /// Returns the number of words that the histograms of a round can take.
     #[must_use]
     pub fn count_histogram_words(&self, round: u32) -> u64 {
         if self.is_sealed() {
-            return self
-                .count_searched_nodes(round)
-                .saturating_mul(count_node_words(self.count_candidates()) as u64);
+            return self.count_searched_nodes(round).saturating_mul(self.count_searched_words());
         }
         let nodes =
             self.growing(round).map(|tree| self.opened_nodes(round - self.first_round(tree)));
@@ -148,7 +149,8 @@ impl BoostSpec {
 
     /// Returns the number of words of the longest round after the sketches.
     pub(super) fn count_widest_round(&self) -> u64 {
-        let deepest = self.first_round(0).saturating_add(self.tree_rounds() - 1);
+        let levels = self.tree_rounds() - u32::from(self.is_private());
+        let deepest = self.first_round(0).saturating_add(levels.saturating_sub(1));
         self.count_histogram_words(deepest).saturating_add(self.held_out_cells())
     }
 

@@ -54,12 +54,15 @@ impl SealingTerms {
             ),
             (self.scheme != Some(Pad.info().id), "use the scheme pad"),
             (self.modulus_bits != Ring::Z64.bits(), "set modulus_bits = 64"),
-            (self.has_noise, "remove [privacy]"),
+            (self.has_noise && !trees.is_private(), "remove [privacy]"),
+            (!self.has_noise && trees.is_private(), "set an epsilon (--epsilon or [privacy])"),
             (trees.splits != Splits::Best, "set splits = \"best\""),
             (trees.max_rows > most_rows, &rows_remedy),
         ];
         let found = obstacles.into_iter().filter(|(is_found, _)| *is_found);
-        found.map(|(_, remedy)| remedy.to_owned()).collect()
+        let private = trees.list_private_remedies().filter(|_| trees.is_private());
+        let found = found.map(|(_, remedy)| remedy.to_owned());
+        found.chain(private.map(str::to_owned)).collect()
     }
 }
 
@@ -283,8 +286,17 @@ impl BoostSpec {
 
     /// Returns the most nodes that a round of sealed trees searches.
     pub(crate) fn count_searched_nodes(&self, round: u32) -> u64 {
+        if self.is_private() {
+            return self.count_private_words(round).0;
+        }
         let of_tree = |tree| (self.outputs() as u64) << (round - self.first_round(tree));
         self.growing(round).map(of_tree).sum::<u64>() + u64::from(self.compares_loss_in(round))
+    }
+
+    /// Returns the words that a party uploads for each searched node.
+    pub(super) fn count_searched_words(&self) -> u64 {
+        let candidates = self.count_candidates();
+        (if self.is_private() { candidates } else { count_node_words(candidates) }) as u64
     }
 
     /// Returns the number of open words of a round of sealed trees. With early stopping, any round can be the last.
@@ -293,6 +305,7 @@ impl BoostSpec {
     pub fn count_open(&self, round: u32) -> u64 {
         let may_be_last = self.patience > 0 || round >= self.growing_rounds();
         match self.step(round).0 {
+            _ if self.is_private() => self.count_private_words(round).1,
             BoostStep::Sketch | BoostStep::Cells => noisy_bins::count_words(self, round),
             _ if self.held_out_permille > 0 && may_be_last => (TABLE_CELLS * self.outputs()) as u64,
             _ => 0,
@@ -332,7 +345,7 @@ impl BoostSpec {
     }
 
     /// Returns the value of an opened step, with the bound and the learning rate.
-    fn scale_step(&self, step: f64) -> f64 {
+    pub(super) fn scale_step(&self, step: f64) -> f64 {
         let bound = if self.max_step > 0.0 { self.max_step } else { f64::INFINITY };
         step.clamp(-bound, bound) * self.learning_rate
     }
@@ -344,7 +357,7 @@ impl Boost {
     #[must_use]
     pub fn counts_table(&self, spec: &BoostSpec) -> bool {
         let has_last_comparison = spec.patience > 0 && self.round == spec.growing_rounds();
-        spec.held_out_permille > 0
+        spec.opens_validation()
             && !self.trees.is_empty()
             && self.open.is_empty()
             && !has_last_comparison

@@ -1,7 +1,6 @@
 //! Boosted trees from opened sums. Scores are sums of whole numbers, so everybody grows the same trees.
 
 use quorate_crypto::merkle::hash_parts;
-use quorate_crypto::search::count_node_words;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
@@ -30,7 +29,7 @@ pub struct Boost {
     pub round: u32,
     /// Of each number, where its bins but the first one begin: [places](Buckets::place), in the first
     /// [edition](BoostSpec::edition) buckets. Between the two sketches the cells that the second one counts; empty before
-    /// the first. Sealed trees of edition 6 add one list: the bin of each number's median, and a numeric target's reach.
+    /// the first. From edition 6 on, sealed trees add one list: the bin of each number's median, and a numeric target's reach.
     pub cuts: Vec<Vec<u32>>,
     /// The score that every row begins with, where a sketch tells of the target.
     pub base: i64,
@@ -147,10 +146,11 @@ impl Boost {
             first.cuts = vec![cuts; numbers];
             first.begin(spec);
         } else if spec.is_sealed() {
-            first.cuts = vec![
-                super::noisy_bins::even_grid();
-                spec.features().filter(Option::is_none).count()
-            ];
+            let grid = match spec.is_private() {
+                true => super::private_bins::make_grid(),
+                false => super::noisy_bins::even_grid(),
+            };
+            first.cuts = vec![grid; spec.features().filter(Option::is_none).count()];
         }
         first
     }
@@ -158,7 +158,9 @@ impl Boost {
     /// The next state, from the opened sums of a round. Where held-out rows show that training is over, it is this one:
     /// a state that comes back ends a job.
     pub(super) fn grow(&self, spec: &BoostSpec, sum: &OpenedSum) -> Result<Self, ModelError> {
-        if spec.is_sealed() {
+        if spec.is_private() {
+            return self.grow_private(spec, &sum.body);
+        } else if spec.is_sealed() {
             return self.grow_sealed(spec, sum);
         }
         let mut next = Self {
@@ -234,7 +236,7 @@ impl Boost {
         if spec.is_sealed() {
             let nodes =
                 self.open_nodes(spec).count() + usize::from(spec.compares_loss_in(self.round));
-            return (nodes * count_node_words(spec.count_candidates())) as u64;
+            return nodes as u64 * spec.count_searched_words();
         }
         let spec = &*spec.with_precision_for(&self.cuts);
         let iterations: Vec<usize> =

@@ -203,6 +203,10 @@ async fn create_job(
         "--lone-scores requires --vertical with exactly two schema files; remove the flag, or in a job file set \
          model.boost.lone_scores"
     );
+    ensure!(
+        args.settings.training.epsilon.is_none() || args.train.is_some() || args.from.is_some(),
+        "--epsilon requires --train or --from; in a job file, write the table [privacy]"
+    );
     if args.train.is_none() && args.vertical.is_empty() {
         args.settings.warn_of_training_flags(args.from.is_some());
     }
@@ -265,6 +269,7 @@ async fn create_job(
         }),
     };
     args.keys.apply(&mut draft);
+    args.settings.set_privacy(&mut draft, earlier.as_ref())?;
     args.settings.training.set_tree_keys(&mut draft)?;
     // Without an answer the creation fails, because a guess could turn sealed trees into exact
     // ones.
@@ -279,8 +284,11 @@ async fn create_job(
         from_schema::note_row_limit(job.workload().max_table_rows(), job.max_parties(), tell);
     }
     let exact_note = job.warn_of_exact_trees();
+    // `quorate train` shows only warnings, and its user must know that the trees are not private.
+    let remark =
+        if args.settings.training.epsilon.is_some() { Remark::warning } else { Remark::note };
     let created = post(client, job, earlier.as_ref(), is_current, tell).await?;
-    exact_note.into_iter().for_each(|note| tell(Remark::note(note)));
+    exact_note.into_iter().for_each(|note| tell(remark(note)));
     Ok(created)
 }
 

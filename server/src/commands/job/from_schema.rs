@@ -22,6 +22,7 @@ use quorate_protocols::workload::{
     BATCH_PER_FEATURE, Block, Column, ColumnKind, Fairness, LabelPrivacy, Robust, Schema,
     TargetKind, VerticalModel, VerticalSpec, VerticalTrees, Workload,
 };
+use quorate_service::commands::serve::parse_name;
 
 use super::training_flags::TrainingFlags;
 use crate::commands::remarks::{RemarkSink, print_remark};
@@ -56,6 +57,10 @@ pub(in crate::commands) struct JobFlags {
     /// Search for the best settings instead of training. The result contains a job with these settings (with --train).
     #[arg(long, requires = "train")]
     tune: bool,
+    /// Name under which the authorities track the budget (with --epsilon). The default is that of the
+    /// earlier model with --from, or else `default`.
+    #[arg(long, value_name = "NAME", requires = "epsilon", value_parser = parse_name)]
+    data_set: Option<Name>,
     /// Title of the job.
     #[arg(long, conflicts_with = "file")]
     title: Option<String>,
@@ -66,8 +71,25 @@ pub(in crate::commands) struct JobFlags {
 impl JobFlags {
     /// Returns the settings of a job that looks at finished models.
     pub(in crate::commands) fn of_parties(parties: u32, title: Option<String>) -> Self {
-        let (parties, training) = (Some(parties), TrainingFlags::default());
-        Self { parties, quorum: None, fair: None, groups: None, tune: false, title, training }
+        Self { parties: Some(parties), title, ..Self::default() }
+    }
+
+    /// Applies `--epsilon` to a new training, or to one that continues from an `earlier` model.
+    pub(super) fn set_privacy(
+        &self,
+        draft: &mut JobDraft,
+        earlier: Option<&ModelFile>,
+    ) -> anyhow::Result<()> {
+        let Some(epsilon) = self.training.epsilon else { return Ok(()) };
+        ensure!(
+            epsilon > 0.0 && epsilon.is_finite(),
+            "--epsilon must be a positive number, such as 4"
+        );
+        let inherited = earlier.and_then(|model| Some(&model.noise.as_ref()?.data_set));
+        let data_set = self.data_set.as_ref().or(inherited).map_or("default", Name::as_str);
+        let table = serde_json::json!({ "epsilon": epsilon, "data_set": data_set });
+        (draft.privacy, draft.format) = (Some(serde_json::from_value(table)?), Some(2));
+        Ok(())
     }
 
     /// Warns of the flags that only a new training uses. A continued training also uses `--rounds`.

@@ -131,7 +131,7 @@ pub(in crate::commands) fn sigma_total(
     round: u32,
     members: usize,
 ) -> Option<f64> {
-    let noise = manifest.privacy.noise()?;
+    let noise = manifest.noise_of_parties()?;
     let parts = manifest.noise_divisor().max(1);
     let workload = &manifest.workload;
     let words = round_scale(workload, noise, round, parts);

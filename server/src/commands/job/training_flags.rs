@@ -37,6 +37,10 @@ pub(in crate::commands) struct TrainingFlags {
     /// aggregator, the job's creator and every party.
     #[arg(long)]
     pub(in crate::commands) exact: bool,
+    /// Privacy budget that the training spends, such as 4. Boosted trees on two classes are then
+    /// private: epsilon bounds what anybody learns about a row. They need thousands of cases.
+    #[arg(long, value_name = "E")]
+    pub(in crate::commands) epsilon: Option<f64>,
     /// Column of dates or times. Every party validates boosted trees on its newest rows instead of
     /// random ones.
     #[arg(long, value_name = "COLUMN")]

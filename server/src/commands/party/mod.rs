@@ -501,7 +501,7 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
         eprintln!(
             "note: the job opens {}. {}",
             manifest.workload.tells(),
-            describe_trust(authorities)
+            describe_trust(&manifest.workload, authorities)
         );
     }
     let findings = inspect_table(party, &manifest, source).await?;

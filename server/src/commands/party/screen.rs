@@ -86,9 +86,9 @@ impl ApprovalRequest {
             (None, None) if manifest.is_sealed() => SEALED_NOISE.to_owned(),
             (None, None) => "none: the decrypted results are exact".to_owned(),
         };
-        let trust = manifest
-            .is_sealed()
-            .then(|| describe_trust(manifest.authorities.iter().map(|key| &key.name)));
+        let trust = manifest.is_sealed().then(|| {
+            describe_trust(&manifest.workload, manifest.authorities.iter().map(|key| &key.name))
+        });
         Self {
             job: status.job,
             title: manifest.title.clone(),

@@ -15,6 +15,13 @@ pub(super) enum BankGain {
 }
 
 impl BankGain {
+    pub(super) const fn find_joint_precision(self) -> Option<f64> {
+        match self {
+            Self::Classes(gain) => gain.joint.average_precision,
+            Self::Number(_) => None,
+        }
+    }
+
     /// Returns the heading and the text of each cell.
     fn list_cells(&self) -> Vec<(&'static str, String)> {
         let figure = |value: f64| format!("{value:.3}");
@@ -59,6 +66,14 @@ impl GainTable {
         let header =
             ["bank"].into_iter().chain(headings.iter().map(|(heading, _)| *heading)).collect();
         Some(Self { header, rows: banks.iter().map(line).collect() })
+    }
+
+    /// Adds the average precision that each bank gets from a model without noise.
+    pub(super) fn add_noiseless(&mut self, precisions: &[Option<f64>]) {
+        self.header.extend((!precisions.is_empty()).then_some("AP sealed"));
+        for (row, precision) in self.rows.iter_mut().zip(precisions) {
+            row.push(precision.map_or(NO_FIGURE.to_owned(), |own| format!("{own:.3}")));
+        }
     }
 
     pub(super) fn to_text(&self) -> String {

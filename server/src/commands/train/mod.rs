@@ -42,6 +42,15 @@ const NO_PROTECTION: &str =
 /// none.
 const TRIAL_FRACTION: f64 = 0.2;
 
+/// The folder of a further training, its heading, and what it compares the model with.
+const OWN_TRIAL: [&str; 3] = [
+    "Trial",
+    "training again without 20 % of the rows, to compare it with each bank's own",
+    "each bank's own",
+];
+const SEALED_TRIAL: [&str; 3] =
+    ["Sealed", "training sealed trees, to show what the noise costs", "sealed trees"];
+
 /// Arguments of `quorate train`.
 #[derive(Debug, Args)]
 pub(super) struct TrainArgs {
@@ -141,12 +150,16 @@ struct TrainingSummary {
     validation: Option<Evaluation>,
     /// Whether the figures are those of a second training.
     is_trial: bool,
+    /// Beside private trees, each bank's average precision with sealed ones.
+    noiseless: Vec<Option<f64>>,
 }
 
 impl TrainingSummary {
     fn tabulate(&self) -> Option<GainTable> {
         let names = self.banks.iter().map(|bank| bank.name.as_str());
-        GainTable::new(&names.zip(self.gains.iter().copied()).collect::<Vec<_>>())
+        let mut table = GainTable::new(&Vec::from_iter(names.zip(self.gains.iter().copied())))?;
+        table.add_noiseless(&self.noiseless);
+        Some(table)
     }
 }
 
@@ -159,6 +172,7 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     args.check_paths()?;
     ensure!(
         args.files.len() != 2
+            || args.training.epsilon.is_some()
             || args.training.model.as_deref().is_some_and(|model| model != "boost"),
         "boosted trees need three banks, because each of two could subtract its own sums and learn the other's; add a third \
          table, or --model logistic. A single table is split among three simulated banks"
@@ -176,7 +190,10 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     let report = args.locate_report();
     if args.json {
         let bank = |(bank, gain): (&Bank, _)| json!({ "name": bank.name, "table": bank.label, "comparison": gain });
-        let banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
+        let mut banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
+        for (bank, precision) in banks.iter_mut().zip(&summary.noiseless) {
+            bank["sealed_average_precision"] = json!(precision);
+        }
         let [model, report] = [&args.out, &report].map(|file| file.to_string_lossy());
         let TrainingSummary { validation, is_trial, .. } = &summary;
         say!(
@@ -226,6 +243,7 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let mut job =
         LocalJob::create(workspace, "Training", &schema, &banks, flags, &mut warn).await?;
     let is_trial = !job.followed.manifest().workload.holds_out();
+    let is_private = job.followed.manifest().workload.has_private_trees();
     let results = job.run(&banks, "training the model").await?;
     tell_remarks(&banks, results.iter().map(|result| result.warnings.clone()));
     let aggregator = service(&job.fleet.aggregator.url()?)?;
@@ -233,15 +251,24 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
         Dossier::read(&aggregator, &[job.followed.id().to_string()], &args.stated).await?;
     drop(job);
 
-    let trial =
-        if is_trial { run_trial(workspace, &schema, &banks, &args.training).await } else { None };
+    let mut flags = args.training.clone();
+    flags.validation_fraction.get_or_insert(TRIAL_FRACTION);
+    let mut sealed = TrainingFlags::default();
+    sealed.validation_fraction = flags.validation_fraction;
+    let run_trial = |trial, flags| run_trial(workspace, (&schema, &banks), trial, flags);
+    let trial = if is_trial { run_trial(OWN_TRIAL, flags).await } else { None };
+    let has_sealed = is_private && banks.len() > 2;
+    let noiseless = if has_sealed { run_trial(SEALED_TRIAL, sealed).await } else { None };
+    let precision = |result: &BankResult| result.gain?.find_joint_precision();
+    let noiseless = noiseless.iter().flatten().map(precision).collect();
     if trial.iter().flatten().any(|result| result.gain.is_none()) {
         tell(MessageLevel::Note, "a bank needs 10 held-out rows of each class for a comparison");
     }
     let measured = trial.as_ref().unwrap_or(&results);
     let validation = ModelDocument::read(&measured[0].model)?.evaluation().cloned();
     let gains = measured.iter().map(|result| result.gain).collect();
-    let summary = TrainingSummary { banks, gains, validation, is_trial: trial.is_some() };
+    let is_trial = trial.is_some();
+    let summary = TrainingSummary { banks, gains, validation, is_trial, noiseless };
 
     let source =
         if summary.is_trial { "a second training with the same settings" } else { "this training" };
@@ -257,23 +284,20 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
 /// failure is a warning.
 async fn run_trial(
     workspace: &Workspace,
-    schema: &Path,
-    banks: &[Bank],
-    flags: &TrainingFlags,
+    (schema, banks): (&Path, &[Bank]),
+    [folder, step, rival]: [&str; 3],
+    flags: TrainingFlags,
 ) -> Option<Vec<BankResult>> {
-    let mut flags = flags.clone();
-    flags.validation_fraction = Some(TRIAL_FRACTION);
-    let step = "training again without 20 % of the rows, to compare it with each bank's own";
     let done = async {
         // The first training has shown the same remarks.
-        let mut job = LocalJob::create(workspace, "Trial", schema, banks, flags, &mut drop).await?;
+        let mut job = LocalJob::create(workspace, folder, schema, banks, flags, &mut drop).await?;
         job.run(banks, step).await
     }
     .await;
     let warn = |error| {
         let why = format!("{error:#}");
         let why = why.lines().next().unwrap_or_default();
-        let text = format!("the model is not compared with each bank's own: {why}");
+        let text = format!("the model is not compared with {rival}: {why}");
         tell(MessageLevel::Warning, text);
     };
     done.map_err(warn).ok()

@@ -1,4 +1,4 @@
-//! Compares sealed trees with those in the clear, also if each server is killed before and after each kind of request of a search.
+//! Compares sealed and private trees with those in the clear, also if each server is killed before and after each kind of request of a search.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
@@ -125,6 +125,15 @@ fn finish_training(world: &mut Testbed) -> ModelFile {
     let rounds = SealedCourse::fetch(world.aggregator_url.as_deref().unwrap(), model.job);
     let rounds = runtime.block_on(rounds).unwrap();
     world.kill_all();
+    if model.workload.has_private_trees() {
+        let replay = |servers: [&str; 3]| {
+            let stores = servers.map(|name| world.path(name));
+            runtime.block_on(rounds.replay_private(stores, &tables)).unwrap().hash()
+        };
+        assert_eq!(model.hash(), replay(SERVERS));
+        assert_ne!(model.hash(), replay(["agg", "auth-1", "auth-1"]));
+        return model;
+    }
     let stores = ["agg", "auth-1"].map(|name| world.path(name));
     let noise = runtime.block_on(rounds.read_noise(stores)).unwrap();
     let replay = |noise| {
@@ -155,6 +164,15 @@ fn early_stopping_compares_losses_with_noise() {
 
 #[test]
 fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
+    train_through_crashes("--rounds 24 --monotone re02=1,re03=-1", 24);
+}
+
+#[test]
+fn private_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
+    train_through_crashes("--epsilon 4 --rounds 10 --depth 3", 10);
+}
+
+fn train_through_crashes(flags: &str, count: usize) {
     let mut world = Testbed::new(PROGRAM);
     let (test, sightings) = channel();
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
@@ -162,7 +180,7 @@ fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_s
     let proxies = proxies.each_ref().map(String::as_str);
     let aggregator = world.aggregator("agg", &proxies).serve();
     world.aggregator_url = Some(aggregator.clone());
-    start_training(&mut world, &authorities, "--rounds 24 --monotone re02=1,re03=-1");
+    start_training(&mut world, &authorities, flags);
 
     for (kind, is_answered) in KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         for (place, server) in SERVERS.into_iter().enumerate() {
@@ -186,7 +204,7 @@ fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_s
     drop(sightings);
     let model = finish_training(&mut world);
     let trees = &model.state.boost().unwrap().trees;
-    assert_eq!(trees.len(), 24);
+    assert_eq!(trees.len(), count);
     assert!(trees.iter().all(|tree| tree.nodes.len() > 1));
     let searcher = world.authority("auth-1").serve();
     let facts = crate::fetch(&searcher, "GET", "/v1/facts?after=0", "").unwrap();

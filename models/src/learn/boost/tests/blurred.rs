@@ -11,7 +11,7 @@ use crate::learn::data::{real_label, real_value};
 use crate::learn::plaintext_reference::{ValueSource, replay_sealed, replay_sealed_with};
 
 /// Returns the default trees for so many numeric columns.
-fn make_trees(columns: usize, real: Option<RealTarget>) -> BoostSpec {
+pub(super) fn make_trees(columns: usize, real: Option<RealTarget>) -> BoostSpec {
     let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
     let column = |number| Column { name: format!("x{number}"), kind: kind.clone() };
     let classes = if real.is_some() { Vec::new() } else { vec!["0".into(), "1".into()] };
@@ -21,7 +21,7 @@ fn make_trees(columns: usize, real: Option<RealTarget>) -> BoostSpec {
 }
 
 /// Returns rows whose columns are spread evenly from 0 to 1, and are independent of each other.
-fn make_rows(rows: usize, columns: usize, label: impl Fn(&[f64]) -> u32) -> Dataset {
+pub(super) fn make_rows(rows: usize, columns: usize, label: impl Fn(&[f64]) -> u32) -> Dataset {
     let steps = [2.0f64, 3.0, 5.0, 7.0, 11.0, 13.0].map(f64::sqrt);
     let row = |row: usize| steps[..columns].iter().map(move |step| (row as f64 * step).fract());
     let numeric = Vec::from_iter((0..rows).flat_map(row));
@@ -46,7 +46,7 @@ fn train_blurred(spec: &BoostSpec, data: &Dataset) -> ModelState {
     state
 }
 
-fn score_values(spec: &BoostSpec, state: &ModelState, rows: &[&[f64]]) -> Vec<f64> {
+pub(super) fn score_values(spec: &BoostSpec, state: &ModelState, rows: &[&[f64]]) -> Vec<f64> {
     let (numeric, labels) = (rows.concat(), vec![0; rows.len()]);
     let data = Dataset { rows: rows.len(), numeric, levels: Vec::new(), labels };
     score_rows(spec, state, &data).iter().map(|scores| *scores.last().unwrap()).collect()

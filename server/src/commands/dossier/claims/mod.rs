@@ -391,7 +391,11 @@ fn leaks(
         // No signature shows that the servers kept their shares to themselves.
         let by = "the protocol's security properties (quorate security)";
         part.stated("The job opened", manifest.workload.tells(), by);
-        part.stated("Limits of sealing", describe_trust(model.authorities.iter()), by);
+        part.stated(
+            "Limits of sealing",
+            describe_trust(&manifest.workload, model.authorities.iter()),
+            by,
+        );
     } else {
         part.proved("The opened sums reveal", manifest.workload.tells(), MANIFEST);
     }
@@ -399,9 +403,11 @@ fn leaks(
         None if manifest.is_sealed() => part.proved("Noise", SEALED_NOISE, MANIFEST),
         None => part.proved("Noise", "none: the sums are exact", MANIFEST),
         Some(noise) => {
-            let spent = spent(noise, model.history.len())?;
-            let by = "the manifest and the number of opened sums, provided that each party added its share of the noise";
-            part.proved("Privacy budget spent", spent, by);
+            let adders = if manifest.is_sealed() { "server" } else { "party" };
+            let by = format!(
+                "the manifest and the number of opened sums, provided that each {adders} added its share of the noise"
+            );
+            part.proved("Privacy budget spent", spent(noise, model)?, &by);
         }
     }
     let mut audited = false;

@@ -1,0 +1,100 @@
+"""Measures the default private trees through real services: their cost or their quality.
+
+    private.py target/release/quorate cost [--json]
+    private.py target/release/quorate quality [--epsilon 4] [--seeds 3] [--only TEXT] [--json]
+
+`cost` trains private and sealed trees on three banks with 100,000 rows of 30 columns each, and about
+3,000 frauds in all. `quality` gives the average precision of private trees, beside that of XGBoost
+at the average bank and on the pooled rows.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+from models import Trained, judge_baseline, judged, together, trees
+from sealed import Figures
+from services import Services
+from tables import Task, income
+
+BANKS = 3
+COLUMNS = 30
+LATER_ROWS = 100_000
+
+
+def draw_payments(rng: np.random.Generator, rows: int) -> Task:
+    """Returns payments with about 1 % fraud, of six kinds. Each bank mostly sees two of them."""
+    count = BANKS * rows + LATER_ROWS
+    normal, bank = rng.normal(size=(count, COLUMNS)), np.arange(count) % BANKS
+    risk = 0.001 * np.exp(normal[:, -1])
+    for kind in range(2 * BANKS):
+        depth = normal[:, 3 * kind : 3 * kind + 3].min(axis=1) - 0.85
+        risk += np.where(bank == kind % BANKS, 0.5, 0.005) / (1 + np.exp(-12 * depth))
+    frame = pd.DataFrame(np.exp(normal).round(2), columns=[f"x{at}" for at in range(COLUMNS)])
+    frame = frame.assign(y=(rng.random(count) < risk).astype(int))
+    banks = [frame.iloc[own:-LATER_ROWS:BANKS] for own in range(BANKS)]
+    return Task(banks, frame.iloc[-LATER_ROWS:], "y")
+
+
+TABLES: dict[str, Callable[[np.random.Generator], Task]] = {
+    "payments with 3,000 frauds": partial(draw_payments, rows=100_000),
+    "payments with 300 frauds": partial(draw_payments, rows=10_000),
+    "incomes (public)": income,
+}
+
+
+def train(binary: Path, task: Task, *flags: str) -> Trained:
+    """Trains boosted trees with two authorities."""
+    return together(binary, task, "boost", flags, serve=partial(Services, authority_count=2))
+
+
+def measure_cost(binary: Path, epsilon: str) -> Figures:
+    """Yields the CPU time of all roles."""
+    task = draw_payments(np.random.default_rng(0), 100_000)
+    yield "frauds", float(sum(bank.y.sum() for bank in task.banks))
+    sealed, private = train(binary, task), train(binary, task, "--epsilon", epsilon)
+    yield "sealed, CPU seconds", sealed.cpu
+    yield "private, CPU seconds", private.cpu
+    yield "ratio", private.cpu / sealed.cpu
+    yield "private, seconds", private.seconds
+
+
+def measure_quality(binary: Path, epsilon: str, seeds: int, only: str) -> Figures:
+    """Yields three average precisions for each table whose name contains `only`."""
+    for name in (name for name in TABLES if only in name):
+        task = TABLES[name](np.random.default_rng(0))
+        banks, classes = range(len(task.banks)), task.later[task.target].to_numpy()
+        alone = [judge_baseline(task, trees, range(bank, bank + 1))[0] for bank in banks]
+        yield f"{name}, a bank alone", float(np.mean(alone))
+        runs = (train(binary, task, "--epsilon", epsilon) for _ in range(seeds))
+        yield f"{name}, private", float(np.mean([judged(classes, run.scores)[0] for run in runs]))
+        yield f"{name}, pooled", judge_baseline(task, trees, banks)[0]
+
+
+def main() -> None:
+    """Prints one line for each figure."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", type=Path)
+    parser.add_argument("measure", choices=["cost", "quality"])
+    parser.add_argument("--epsilon", default="4")
+    parser.add_argument("--seeds", type=int, default=3, help="trainings on each table")
+    parser.add_argument("--only", default="", help="tables whose name has this text")
+    parser.add_argument("--json", action="store_true")
+    args = parser.parse_args()
+    if args.measure == "cost":
+        figures = measure_cost(args.binary.resolve(), args.epsilon)
+    else:
+        figures = measure_quality(args.binary.resolve(), args.epsilon, args.seeds, args.only)
+    for name, value in figures:
+        line = json.dumps({"name": name, "value": value})
+        print(line if args.json else f"{name:48} {value:9.3f}", flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,262 @@
+//! Private trees in the clear: what one row can add, what the trees find, and an audit.
+
+use std::collections::BTreeMap;
+
+use quorate_crypto::dp::account::sigma_for_zcdp;
+use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::hash_parts;
+use quorate_crypto::search::private::{FOLD_EDGES, ROW_BITS};
+use quorate_crypto::sum::Label;
+use quorate_protocols::job::{Manifest, Privacy};
+use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
+use quorate_protocols::sealed::{
+    CLASS_WEIGHT, PROTOCOL_ID, PrivateStep, draw_sides, open_in_clear,
+};
+use quorate_protocols::wire::Name;
+
+use super::blurred::{make_rows, make_trees, score_values};
+use super::*;
+use crate::learn::plaintext_reference::replay_opened;
+
+const ROW: i64 = 1 << ROW_BITS;
+const DELTA: f64 = 1e-6;
+
+/// A job of private trees, with the secret keys of its servers.
+struct PrivateJob {
+    spec: BoostSpec,
+    manifest: Manifest,
+    keys: [Identity; 3],
+}
+
+impl PrivateJob {
+    /// Returns a job with this share of the noise that `epsilon` needs.
+    fn new(spec: BoostSpec, epsilon: f64, share: f64) -> Self {
+        let (keys, name) =
+            ([1, 2, 3].map(|byte| Identity::from_bytes(&[byte; 64])), Name::new("t"));
+        let noise = NoiseSpec {
+            unit: Unit::Record,
+            mechanism: Mechanism::Gaussian,
+            multiplier: share * sigma_for_zcdp(epsilon, spec.rounds().into(), DELTA),
+            clip: 1.0,
+            epsilon,
+            delta: DELTA,
+            data_set: name.clone().unwrap(),
+        };
+        let (verify, workload) = (keys[0].verify_key(), spec.clone().into());
+        let plain = Manifest::plain(name.unwrap(), verify, Vec::new(), PROTOCOL_ID, workload);
+        Self { spec, manifest: Manifest { privacy: Privacy::Noise(noise), ..plain }, keys }
+    }
+
+    /// Returns the result of a round in one of several independent runs.
+    fn open(&self, (run, round): (u32, u32), sum: &[i64]) -> OpenedSum {
+        let label = Label(hash_parts("label", &[&run.to_le_bytes(), &round.to_le_bytes()]).0);
+        open_in_clear(&self.manifest, (round, label), sum, self.keys.each_ref()).unwrap()
+    }
+
+    /// Trains, and shows `visit` the model before each round.
+    fn train(&self, data: &Dataset, mut visit: impl FnMut(&ModelState)) -> ModelState {
+        let tables = BTreeMap::from([("a".to_owned(), data.clone())]);
+        let open = |round, state: &ModelState, sum: Vec<i64>| {
+            visit(state);
+            Ok::<_, LearnError>(self.open((0, round), &sum))
+        };
+        replay_opened(&self.manifest.workload, &DEFAULT_CODE, &tables, open).unwrap()
+    }
+
+    fn upload(&self, state: &ModelState, data: &Dataset) -> Vec<i64> {
+        Booster::contribution(&mut None, &self.spec, state, data).unwrap()
+    }
+}
+
+fn subtract(first: &[i64], second: &[i64]) -> Vec<i64> {
+    first.iter().zip(second).map(|(first, second)| first - second).collect()
+}
+
+#[test]
+fn one_row_moves_the_words_of_one_node_one_way_and_by_at_most_one_row() {
+    let (plain, mut data) = credit(&credit_table(), 600);
+    data.numeric.iter_mut().step_by(7).for_each(|value| *value = f64::NAN);
+    // Such a rate drives the scores to both extremes.
+    for (learning_rate, held_out_permille) in [(0.24, 0), (10.0, 300)] {
+        let spec = plain.clone().with_private_defaults();
+        let spec = BoostSpec { trees: 3, depth: 3, learning_rate, held_out_permille, ..spec };
+        let (job, mut moved) = (PrivateJob::new(spec.clone(), 4.0, 0.02), 0);
+        job.train(&data, |state| {
+            let (boost, all) = (trees(state).unwrap(), job.upload(state, &data));
+            let (step, sides) = (spec.find_private_step(boost.round), draw_sides(&spec, boost));
+            for row in 0..8 {
+                let others = Vec::from_iter((0..data.rows).filter(|other| *other != row));
+                let added = subtract(&all, &job.upload(state, &data.select(&others)));
+                let squares: i64 = added.iter().map(|word| word * word).sum();
+                moved += usize::from(squares > 0);
+                if step == PrivateStep::Counts {
+                    let classes = i64::from(CLASS_WEIGHT.pow(2)) * i64::from(boost.round == 0);
+                    assert!([0, boost.cuts.len() as i64 + classes].contains(&squares));
+                    continue;
+                }
+                let own = data.select(&[row]);
+                let rows = BinnedRows::new(&spec, boost, &own).unwrap();
+                let (values, tree) = (rows.rows().next().unwrap(), boost.trees.last().unwrap());
+                let node = tree.leaf(values, &rows.bins) as usize - tree.nodes.len() / 2;
+                let is_positive = own.labels[0] == 1;
+                for (place, word) in added.into_iter().enumerate().filter(|own| own.1 != 0) {
+                    if step == PrivateStep::Leaves {
+                        assert_eq!(place, 2 * node + usize::from(is_positive));
+                        assert!((1..=ROW).contains(&word));
+                        continue;
+                    }
+                    let side = sides[place % sides.len()];
+                    let (column, value) = (side.split.column, side.split.value);
+                    let split = BoostSplit {
+                        column,
+                        value,
+                        missing_left: side.split.missing_left,
+                        first: 0,
+                    };
+                    let child =
+                        split.child(values[column as usize].into(), rows.bins[column as usize]);
+                    assert_eq!((place / sides.len(), child == 1), (node, side.is_right));
+                    assert!((1..=ROW).contains(&if is_positive { word } else { -word }));
+                }
+            }
+        });
+        assert!(moved > 30, "{moved}");
+    }
+}
+
+#[test]
+fn default_trees_find_a_rare_corner_and_a_missing_value() {
+    let mut data =
+        make_rows(60_000, 4, |row| u32::from(row[0] > 0.9 && row[1] < 0.3 || row[2] < 0.02));
+    data.numeric.iter_mut().skip(2).step_by(4).filter(|u| **u < 0.02).for_each(|u| *u = f64::NAN);
+    let job = PrivateJob::new(make_trees(4, None).with_private_defaults(), 4.0, 1.0);
+    let state = job.train(&data, |_| {});
+    assert!(state.is_well_formed(&job.manifest.workload));
+    let rows: [&[f64]; 5] = [
+        &[0.95, 0.1, 0.5, 0.5],
+        &[0.5, 0.5, f64::NAN, 0.5],
+        &[0.95, 0.6, 0.5, 0.5],
+        &[0.7, 0.1, 0.5, 0.5],
+        &[0.5, 0.5, 0.5, f64::NAN],
+    ];
+    let scores = score_values(&job.spec, &state, &rows);
+    let is_found = Vec::from_iter(scores.iter().map(|score| *score > 0.5));
+    assert_eq!(is_found, [true, true, false, false, false], "{scores:?}");
+}
+
+#[test]
+fn any_result_gives_well_formed_trees() {
+    let spec = BoostSpec { trees: 2, depth: 2, ..make_trees(2, None).with_private_defaults() };
+    let workload = Workload::from(spec.clone());
+    for shift in 0..64 {
+        let mut state = ModelState::initial(&workload, &DEFAULT_CODE, &Hash([0; 32]));
+        for round in 0..spec.rounds() {
+            let nodes = spec.count_histogram_words(round) / spec.count_candidates() as u64;
+            let word =
+                |at: u64| (at + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15).cast_signed() >> shift;
+            let body = (0..nodes + spec.count_open(round)).map(word).chain([50]).collect();
+            state = state.advance(&workload, round, &OpenedSum { rows: 0, body }).unwrap();
+        }
+        assert!(state.is_well_formed(&workload), "{state:?}");
+    }
+}
+
+/// Returns the highest chance with which at most `hits` of `runs` are as likely as `level`
+/// (Clopper and Pearson, Biometrika 1934).
+fn bound_chance(hits: usize, runs: usize, level: f64) -> f64 {
+    let tail = |chance: f64| {
+        let term = |log: &mut f64, hit: usize| {
+            let own = log.exp();
+            *log += ((runs - hit) as f64 / (hit + 1) as f64 * chance / (1.0 - chance)).ln();
+            Some(own)
+        };
+        (0..=hits).scan(runs as f64 * (1.0 - chance).ln(), term).sum::<f64>()
+    };
+    let halve = |chance: f64, bit: i32| {
+        let higher = chance + 0.5f64.powi(bit);
+        if tail(higher) > level { higher } else { chance }
+    };
+    (1..=16).fold(0.0, halve) + 0.5f64.powi(16)
+}
+
+/// How a member attacks.
+#[derive(Clone, Copy, Debug)]
+enum Attack {
+    /// It knows all other rows.
+    Watch,
+    /// It also floods the job with negative rows wherever the planted row is not.
+    Flood,
+    /// Its changed client cancels the other rows, and parks all scores at a place of the ring. The
+    /// planted row would push its sides over that place.
+    Park(i64),
+}
+
+/// Returns the evidence for a planted row: of the splits, of the open words, and of both.
+fn attack(job: &PrivateJob, how: Attack, (run, is_planted): (u32, bool)) -> [f64; 3] {
+    let planted = Dataset { numeric: vec![0.9], labels: vec![1], ..make_rows(1, 1, |_| 1) };
+    let mut others = make_rows(20, 1, |row| u32::from(row[0] < 0.1));
+    if let Attack::Flood = how {
+        others.append(make_rows(200, 1, |_| 0));
+        others.numeric.iter_mut().skip(20).for_each(|u| *u = 1.8 * *u - 1.0);
+    }
+    let (workload, mut evidence) = (&job.manifest.workload, [0.0; 2]);
+    let mut state = ModelState::initial(workload, &DEFAULT_CODE, &Hash([0; 32]));
+    for round in 0..job.spec.rounds() {
+        let (mut known, own) = (job.upload(&state, &others), job.upload(&state, &planted));
+        let is_search = matches!(job.spec.find_private_step(round), PrivateStep::Splits(_));
+        if let (Attack::Park(edge), true) = (how, is_search) {
+            known.fill(edge - 1);
+        }
+        let add = |(known, own): (&i64, &i64)| known.wrapping_add(own * i64::from(is_planted));
+        let result = job.open((run, round), &Vec::from_iter(known.iter().zip(&own).map(add)));
+        let (deviation, words) = result.body.split_last().unwrap();
+        if is_search {
+            let winner = quorate_crypto::search::read_winner(own.len(), words[0].cast_unsigned());
+            evidence[0] += own[winner] as f64 / ROW as f64;
+        } else {
+            let weigh = |(seen, own): (i64, &i64)| (seen * own) as f64 / deviation.pow(2) as f64;
+            evidence[1] += subtract(words, &known).into_iter().zip(&own).map(weigh).sum::<f64>();
+        }
+        state = state.advance(workload, round, &result).unwrap();
+    }
+    [evidence[0], evidence[1], evidence[0] + evidence[1]]
+}
+
+/// Returns the epsilon that an attack proves, at a confidence of 99 % for all `attacks` together.
+fn audit(job: &PrivateJob, how: Attack, attacks: usize) -> f64 {
+    const RUNS: usize = 600;
+    const RANKS: [usize; 4] = [3, 12, 60, 300];
+    // Three statistics, two directions, and two bounds for each threshold.
+    let level = 0.01 / (attacks * 3 * 2 * 2 * RANKS.len()) as f64;
+    let play = |world: u32| {
+        let runs = (0..).take(RUNS).map(|run: u32| attack(job, how, (2 * run + world, world == 1)));
+        Vec::from_iter(runs)
+    };
+    let (worlds, mut proved) = ([0, 1].map(play), 0f64);
+    for (statistic, sign) in (0..3).flat_map(|statistic| [(statistic, 1.0), (statistic, -1.0)]) {
+        let [mut without, with] = worlds
+            .each_ref()
+            .map(|runs| Vec::from_iter(runs.iter().map(|own| sign * own[statistic])));
+        without.sort_by(|a, b| b.total_cmp(a));
+        for rank in RANKS {
+            let misses = with.iter().filter(|own| **own <= without[rank]).count();
+            let found = 1.0 - bound_chance(misses, RUNS, level) - DELTA;
+            proved = proved.max((found / bound_chance(rank, RUNS, level)).ln());
+        }
+    }
+    proved
+}
+
+#[test]
+fn an_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_tenth() {
+    const EPSILON: f64 = 1.0;
+    let spec = BoostSpec { trees: 2, depth: 1, ..make_trees(1, None).with_private_defaults() };
+    let parked = FOLD_EDGES.into_iter().chain([0, i64::MIN + 1]).map(Attack::Park);
+    let attacks = Vec::from_iter([Attack::Watch, Attack::Flood].into_iter().chain(parked));
+    let [stated, tenth] = [1.0, 0.1].map(|share| {
+        let job = PrivateJob::new(spec.clone(), EPSILON, share);
+        attacks.iter().map(|how| audit(&job, *how, attacks.len())).fold(0.0, f64::max)
+    });
+    println!("proved epsilon: {stated:.2}, and {tenth:.2} with a tenth of the noise");
+    assert!(stated <= EPSILON && EPSILON < tenth, "{stated} and {tenth}");
+}

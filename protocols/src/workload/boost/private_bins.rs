@@ -1,0 +1,88 @@
+//! Implements the bins and the initial score of private trees.
+//!
+//! Each of three rounds counts the rows in a few cells of every numeric column, because this noise
+//! would drown the many cells of [sealed trees](super::noisy_bins). The next cuts lie at quantiles
+//! whose log-odds are evenly spaced, so they are dense in the tails, where rare cases tend to lie.
+
+use super::noisy_bins::{GRID, MISSING_CUT, ROUNDS, count_numbers};
+use super::splits::round_leaf;
+use super::{Boost, BoostSpec};
+
+/// Cells of a numeric column. One more word counts its missing values.
+pub const PRIVATE_CELLS: usize = 33;
+/// What a row adds to the count of its class, which must be more precise than a cell.
+pub const CLASS_WEIGHT: u32 = 4;
+/// The least and the largest log-odds of the outermost cuts.
+const TAILS: [f64; 2] = [3.4, 6.5];
+
+/// Returns the words of a round: the counts of each numeric column, and in round 0 of each class.
+pub(super) fn count_words(spec: &BoostSpec, round: u32) -> u64 {
+    count_numbers(spec) * (PRIVATE_CELLS as u64 + 1) + if round == 0 { 2 } else { 0 }
+}
+
+impl BoostSpec {
+    /// Returns the sum of the squares of what one row adds to the words of a round of counts.
+    pub(crate) fn square_counts(&self, round: u32) -> u64 {
+        count_numbers(self) + if round == 0 { CLASS_WEIGHT.pow(2).into() } else { 0 }
+    }
+}
+
+/// Returns the cuts of the first round.
+pub(super) fn make_grid() -> Vec<u32> {
+    let cut = |cell: usize| find_place(&[], &[1.0], cell as f64 / PRIVATE_CELLS as f64);
+    (1..PRIVATE_CELLS).map(cut).collect()
+}
+
+/// Returns the place below which a weight of `wanted` lies, as if it were even within each cell.
+fn find_place(cuts: &[u32], weights: &[f64], mut wanted: f64) -> u32 {
+    let mut start = 0;
+    for (end, weight) in cuts.iter().copied().chain([MISSING_CUT]).zip(weights) {
+        if wanted < *weight {
+            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share")]
+            let within = (f64::from(end - start) * wanted / weight) as u32;
+            start += within;
+            break;
+        }
+        (start, wanted) = (end, wanted - weight);
+    }
+    (start / GRID * GRID).clamp(GRID, MISSING_CUT - GRID)
+}
+
+/// Returns the rows of the negative and the positive class, given the words of round 0.
+pub(crate) fn read_classes(words: &[i64]) -> [f64; 2] {
+    let counts = words.last_chunk().copied().unwrap_or_default();
+    counts.map(|count: i64| count.max(0) as f64 / f64::from(CLASS_WEIGHT))
+}
+
+/// Sets the cuts and the initial score of `next`, from the open words of the round before it.
+pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64], deviation: f64) {
+    let (deviation, is_last) = (deviation.max(0.5), next.round == ROUNDS);
+    if next.round == 1 {
+        let least = deviation / f64::from(CLASS_WEIGHT);
+        let [negative, positive] = read_classes(words).map(|rows| rows.max(least));
+        next.base = round_leaf(libm::log(positive / negative));
+    }
+    // A cell below this count is probably empty.
+    let least = if is_last { deviation } else { 2.0 * deviation };
+    let weigh =
+        |count: &i64| deviation / 20.0 + if *count as f64 > least { *count as f64 } else { 0.0 };
+    let mut medians = Vec::new();
+    for (cuts, counts) in next.cuts.iter_mut().zip(words.as_chunks::<{ PRIVATE_CELLS + 1 }>().0) {
+        let [counts @ .., missing] = counts;
+        let weights = Vec::from_iter(counts.iter().take(cuts.len() + 1).map(weigh));
+        let (cells, all) = (core::mem::take(cuts), weights.iter().sum::<f64>());
+        let has_missing = is_last && *missing as f64 >= 3.0 * deviation;
+        let bins =
+            if is_last { spec.bins as usize - usize::from(has_missing) } else { PRIVATE_CELLS };
+        let tail = libm::log(all / (2.0 * deviation)).clamp(TAILS[0], TAILS[1]);
+        cuts.extend((1..bins).map(|cut| {
+            let odds = tail * (2.0 * cut as f64 - bins as f64) / (bins - 2).max(1) as f64;
+            find_place(&cells, &weights, all / (1.0 + libm::exp(-odds)))
+        }));
+        cuts.dedup();
+        let median = find_place(&cells, &weights, all / 2.0);
+        medians.push(u32::try_from(cuts.partition_point(|cut| *cut <= median)).unwrap_or(0));
+        cuts.extend(has_missing.then_some(MISSING_CUT));
+    }
+    next.cuts.extend(is_last.then_some(medians));
+}

@@ -1,0 +1,113 @@
+//! Tests private trees through the commands: their budgets, their files, and the jobs that cannot
+//! have them.
+
+use quorate_tests::testbed::Testbed;
+use serde_json::{Value, json};
+
+use super::PROGRAM;
+use super::invented_rows::train;
+use super::sealed_models::{BANKS, assert_says, create, run_loudly, start};
+
+const TRAIN: &str = "--train s.toml --parties 3 --rounds 3 --depth 2";
+const FEW_CASES: &str = "rows of the rarer class, but epsilon";
+
+fn read_model(world: &Testbed, bank: &str) -> Value {
+    serde_json::from_slice(&std::fs::read(world.path(&format!("{bank}.json"))).unwrap()).unwrap()
+}
+
+#[test]
+fn strict_banks_train_and_continue_private_trees_within_their_budget() {
+    let mut world = start();
+    let job =
+        create(&world, &format!("{TRAIN} --epsilon 4 --data-set y26 --validation-fraction 0.3"));
+    train(&mut world, &job);
+    let first = read_model(&world, "bank-0");
+    assert_eq!(first["workload"]["boost"]["edition"], 7);
+    assert_eq!(first["history"].as_array().unwrap().len(), 12);
+    assert_eq!(first["held_out"].as_array().map_or(0, Vec::len), 0);
+    for bank in BANKS {
+        assert_eq!(read_model(&world, bank)["state"], first["state"]);
+        assert_says(&world.log(bank), &[FEW_CASES, "joint model: ", "our own rows alone: "]);
+    }
+    let card = world.run("card bank-0.json");
+    assert_says(&card, &["private boosted trees", "epsilon 4.000 at delta 1e-6, per record\n"]);
+    assert_says(
+        &world.run(&format!("dossier {job}")),
+        &["epsilon 4.000", "no two of them collude"],
+    );
+    world.run("predict bank-0.json bank-1.csv --reasons 2");
+    for format in ["xgboost", "onnx", "sql"] {
+        world.run(&format!("model export bank-0.json --format {format} --out exported.{format}"));
+    }
+
+    assert_says(&world.fail("job create --from bank-0.json"), &["set an epsilon"]);
+    let next = create(&world, "--from bank-0.json --epsilon 3");
+    train(&mut world, &next);
+    let second = read_model(&world, "bank-0");
+    assert_eq!(
+        (&second["workload"]["boost"]["trees"], &second["noise"]["data_set"]),
+        (&json!(6), &json!("y26"))
+    );
+    assert_says(&world.run("card bank-0.json"), &["epsilon 3.000", "for this job alone"]);
+    let spent: Value =
+        serde_json::from_str(&world.run("party budget --store bank-0 --json")).unwrap();
+    let spent = spent.to_string();
+    assert_says(&spent, &["\"rounds\":21", "\"zcdp\":5.1", "\"exact\":null"]);
+
+    let lavish = world.fail(&format!("job create {TRAIN} --epsilon 9.9 --data-set y26"));
+    assert_says(&lavish, &["the budget of data set y26", "nothing was created"]);
+    for store in ["agg", "auth-1 --with-sets", "auth-2"] {
+        world.run(&format!("log export --out logs --store {store}"));
+    }
+    world.write("policy.txt", &world.run("log policy --store bank-0 --with-models"));
+    let verdict = run_loudly(&world, "verify logs --policy policy.txt --model bank-0.json");
+    assert_says(&verdict, &["Verdict: proved", "holds the last model of this job"]);
+}
+
+#[test]
+fn the_creator_is_told_why_trees_with_noise_are_not_private() {
+    let world = start();
+    create(&world, TRAIN);
+    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
+    let head = "title = 't'\nmax_parties = 3\nprivacy = { data_set = 'd', epsilon = 1.0 }";
+    let (way, private) = ("to get private trees, ", "private trees, and counts");
+    for (general, trees, expected) in [
+        ("format = 2", "", Ok(private)),
+        ("format = 1", "", Ok("")),
+        ("format = 2", "splits = 'best'", Err("remove splits")),
+        ("format = 2", "splits = 'random'", Err("set splits")),
+        ("format = 2", "edition = 2", Err("remove edition")),
+        ("format = 2", "depth = 8", Err("lower depth")),
+    ] {
+        world.write(
+            "j.toml",
+            &format!("{general}\n{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"),
+        );
+        let said = run_loudly(&world, "job create j.toml");
+        let check = format!("party --config bank-0.toml --check --job {}", &said[..64]);
+        assert_eq!(run_loudly(&world, &check).contains(private), expected == Ok(private));
+        assert_eq!(said.contains(way), expected.is_err(), "{said}");
+        assert_says(&said, &[expected.err().unwrap_or("")]);
+    }
+    let create = format!("job create {TRAIN} --epsilon 1");
+    for (flags, remedy) in [
+        ("--monotone amount=1", "remove the monotone"),
+        ("--quorum 2", "set quorum"),
+        ("--exact", "remove --exact"),
+    ] {
+        assert_says(&run_loudly(&world, &format!("{create} {flags}")), &["warning: ", way, remedy]);
+    }
+    assert_says(&world.fail(&format!("{create} --early-stopping")), &["remove early stopping"]);
+    assert_says(&world.fail("job create j.toml --epsilon 1"), &["--epsilon requires --train"]);
+}
+
+#[test]
+fn train_shows_what_the_noise_costs() {
+    let world = Testbed::new(PROGRAM);
+    let row = |row: usize| format!("{},{}\n", row * 37 % 1000, u8::from(row * 37 % 1000 > 700));
+    world.write("t.csv", &format!("amount,fraud\n{}", String::from_iter((0..6000).map(row))));
+    let said = run_loudly(&world, "train t.csv --target fraud --epsilon 4 --rounds 2 --depth 2");
+    assert_says(&said, &["AP alone", "AP joint", "AP sealed"]);
+    assert!(!said.contains(FEW_CASES), "{said}");
+    assert_eq!(read_model(&world, "model")["workload"]["boost"]["edition"], 7);
+}
