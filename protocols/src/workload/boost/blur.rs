@@ -26,6 +26,9 @@ pub const REACH_WEIGHT: u64 = 3;
 /// The reach without a sketch is a quarter of the target's range.
 pub(super) const BLIND_REACH: u32 = 2;
 
+/// Rows of the rarer class from which shallow trees fit too little rather than too much.
+const MANY_CASES: f64 = 4000.0;
+
 /// Leaves for which a training counts once against a party's limit. The defaults have so many.
 const COUNTED_LEAVES: u64 = 3200;
 /// The same for the values that hold one row, which shallow trees have more of for their leaves.
@@ -46,6 +49,12 @@ pub fn find_reach_cell(boost: &Boost, score: f64) -> usize {
 /// A shorter reach would bias the trees of a skewed target, and a longer one adds noise.
 pub(super) fn choose_reach(counts: &[i64], deviation: i64) -> u32 {
     (0..).zip(counts).find(|(_, count)| **count > 4 * deviation).map_or(0, |(cell, _)| cell + 1)
+}
+
+/// Returns whether the rarer of two classes has many of so many `rows`, by the initial score.
+pub(super) fn has_many_cases(spec: &BoostSpec, base: i64, rows: i64) -> bool {
+    let odds = libm::exp(base.unsigned_abs() as f64 / (1u64 << SCORE_BITS) as f64);
+    spec.schema.classes.len() == 2 && rows as f64 >= MANY_CASES * (1.0 + odds)
 }
 
 impl Workload {
@@ -101,6 +110,13 @@ impl BoostSpec {
 }
 
 impl Boost {
+    /// Returns the factor on the steps of tree number `tree`.
+    pub(super) fn find_pace(&self, spec: &BoostSpec, tree: u32) -> f64 {
+        let last = self.read_landmarks(spec).and_then(<[u32]>::last);
+        let has_many_cases = spec.real.is_none() && last == Some(&1);
+        if has_many_cases { spec.allow_pace(tree) } else { 1.0 }
+    }
+
     /// Returns the residual that gives a gradient of 1, in units of a score.
     #[doc(hidden)]
     #[must_use]

@@ -22,6 +22,9 @@ const BUNDLE_TREES: u32 = 4;
 /// Largest `learning_rate` of bundled trees. With larger steps, even their first levels would overshoot.
 const MOST_LEARNING_RATE: f64 = 0.1;
 
+/// Largest factor on the steps of later trees, if a table has many cases.
+const MOST_PACE: f64 = 1.5;
+
 /// Number of levels of a bundled tree that share their gradients.
 const LEVELS_PER_SLOPES: u32 = 2;
 
@@ -112,6 +115,13 @@ impl BoostSpec {
             && self.features().count() >= DEFAULT_LEAST_COLUMNS
             && Self { pair_bits: 0, ..bundled }.has_rounds_within(DEFAULT_MOST_WORDS);
         if is_suitable { BOOST_EDITION } else { STAGGERED_EDITION }
+    }
+
+    /// Returns the factor by which tree number `tree` may lengthen its steps without overshooting.
+    pub(super) fn allow_pace(&self, tree: u32) -> f64 {
+        let steps = self.learning_rate * f64::from(BUNDLE_TREES) * f64::from(self.depth);
+        let pace = (Stage::of_tree(tree).overlap / steps).clamp(1.0, MOST_PACE);
+        if self.is_bundled() && tree >= STAGE_TREES { pace } else { 1.0 }
     }
 
     /// Returns the share of a split's effect that tree number `tree` keeps, for the split that makes `level` (from 1).

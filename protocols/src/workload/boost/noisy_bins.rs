@@ -4,9 +4,9 @@
 //! narrow where the previous round found rows. Noise is removed from the cumulative counts, where it is small beside the rows.
 //!
 //! Trees with noise in their values also keep *landmarks*: the bin of each numeric column's median, and then a numeric target's
-//! reach. [`Boost`] is released and gains no field, so the landmarks follow its cuts.
+//! reach, or whether the rarer class has many rows. [`Boost`] is released and gains no field, so the landmarks follow its cuts.
 
-use super::blur::{REACH_CELLS, REACH_WEIGHT, choose_reach};
+use super::blur::{REACH_CELLS, REACH_WEIGHT, choose_reach, has_many_cases};
 use super::{Boost, BoostSpec, Buckets, SCORE_BITS, SIDE_BUCKETS};
 
 /// Number of rounds that count cells.
@@ -173,7 +173,7 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
     if next.round == 1 {
         next.base = find_base(spec, totals, deviation as f64);
     }
-    let mut landmarks = Vec::new();
+    let (mut landmarks, mut rows) = (Vec::new(), 0);
     for (cuts, counts) in next.cuts.iter_mut().zip(counts.as_chunks::<{ SKETCH_CELLS + 1 }>().0) {
         let [counts @ .., missing] = counts;
         let counts = remove_noise(counts.get(..=cuts.len()).unwrap_or(counts));
@@ -186,6 +186,7 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
             let larger = (1..=SPARE_STEPS).rev().filter(|_| spec.is_blurred());
             let mut finer = larger.map(|step| choose(bins + step * bins / 8));
             *cuts = finer.find(|own| own.len() < bins as usize).unwrap_or_else(|| choose(bins));
+            rows = counts.iter().sum::<i64>().saturating_add(*missing);
             landmarks.push(find_middle_bin(cuts, (&cells, &counts)));
             cuts.extend(has_missing.then_some(MISSING_CUT));
         } else if counts.iter().any(|count| *count > 0) {
@@ -195,7 +196,10 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
         }
     }
     if next.round == ROUNDS && spec.is_blurred() {
-        landmarks.extend(spec.has_reach().then(|| choose_reach(totals, deviation)));
+        landmarks.push(match spec.has_reach() {
+            true => choose_reach(totals, deviation),
+            false => has_many_cases(spec, next.base, rows).into(),
+        });
         next.cuts.push(landmarks);
     }
 }
@@ -218,7 +222,7 @@ impl Boost {
             return Some(&self.cuts);
         }
         let (landmarks, cuts) = self.cuts.split_last()?;
-        (landmarks.len() == cuts.len() + usize::from(spec.has_reach())).then_some(cuts)
+        (landmarks.len() == cuts.len() + usize::from(spec.is_blurred())).then_some(cuts)
     }
 }
 

@@ -515,11 +515,11 @@ impl Boost {
         (iteration, level): (u32, u32),
         (winner, steps): (Option<&Candidate>, [f64; 3]),
     ) -> Result<(), ModelError> {
-        let reach = self.find_reach(spec);
+        let (reach, pace) = (self.find_reach(spec), self.find_pace(spec, iteration));
         let tree = self.trees.get_mut(number).ok_or(ModelError::NotASum)?;
         let first = u32::try_from(tree.nodes.len()).map_err(|_| ModelError::NotASum)?;
         let found = tree.nodes.get_mut(node as usize).ok_or(ModelError::NotASum)?;
-        let [mut own, left, right] = steps.map(|step| spec.scale_step(reach * step));
+        let [mut own, left, right] = steps.map(|step| pace * spec.scale_step(reach * step));
         if spec.knows_value_at(level) {
             own = to_value(core::mem::take(&mut found.hessian));
         }

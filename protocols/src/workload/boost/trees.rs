@@ -29,7 +29,7 @@ pub struct Boost {
     pub round: u32,
     /// Of each number, where its bins but the first one begin: [places](Buckets::place), in the first
     /// [edition](BoostSpec::edition) buckets. Between the two sketches the cells that the second one counts; empty before
-    /// the first. From edition 6 on, sealed trees add one list: the bin of each number's median, and a numeric target's reach.
+    /// the first. From edition 6 on, sealed trees add one list: the bin of each number's median, and in edition 6 a fact about the target.
     pub cuts: Vec<Vec<u32>>,
     /// The score that every row begins with, where a sketch tells of the target.
     pub base: i64,
