@@ -201,7 +201,7 @@ impl Manifest {
         self.charged_noise().map(|noise| Charge { job: self.hash(), round, noise })
     }
 
-    /// Returns the noise as ledgers record it. They only tell Gaussian noise, which allows a tighter
+    /// Returns the noise as budgets record it. They only tell Gaussian noise, which allows a tighter
     /// epsilon, from any other, such as the exponential mechanism of private trees.
     pub(crate) fn charged_noise(&self) -> Option<NoiseSpec> {
         let mut noise = self.privacy.noise()?.clone();

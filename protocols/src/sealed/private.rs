@@ -1,6 +1,6 @@
 //! Implements the noise of private trees, which follows from the job's multiplier alone.
 //!
-//! Ledgers charge every round the same rho, 1 / (2 multiplier^2). A level of splits spends less, and
+//! Every round is charged the same rho, 1 / (2 multiplier^2). A level of splits spends less, and
 //! the round of the leaves spends what the levels of its tree have left. A job has one set of
 //! parties, so each of them has been charged at least what it has spent, after any round.
 

@@ -31,10 +31,9 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
     }
     let card = world.run("card bank-0.json");
     assert_says(&card, &["private boosted trees", "epsilon 4.000 at delta 1e-6, per record\n"]);
-    assert_says(
-        &world.run(&format!("dossier {job}")),
-        &["epsilon 4.000", "no two of them collude"],
-    );
+    world.run(&format!("dossier {job} --out dossier.html"));
+    let dossier = std::fs::read_to_string(world.path("dossier.html")).unwrap();
+    assert_says(&dossier, &["epsilon 4.000", "no two of them collude"]);
     world.run("predict bank-0.json bank-1.csv --reasons 2");
     for format in ["xgboost", "onnx", "sql"] {
         world.run(&format!("model export bank-0.json --format {format} --out exported.{format}"));

@@ -91,7 +91,9 @@ fn one_row_moves_the_words_of_one_node_one_way_and_by_at_most_one_row() {
                 moved += usize::from(squares > 0);
                 if step == PrivateStep::Counts {
                     let classes = i64::from(CLASS_WEIGHT.pow(2)) * i64::from(boost.round == 0);
-                    assert!([0, boost.cuts.len() as i64 + classes].contains(&squares));
+                    assert!(
+                        [0, i64::try_from(boost.cuts.len()).unwrap() + classes].contains(&squares)
+                    );
                     continue;
                 }
                 let own = data.select(&[row]);
