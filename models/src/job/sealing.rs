@@ -297,7 +297,11 @@ mod tests {
             }
         }
         let noisy = read("format = 2\nprivacy = { data_set = \"d\", epsilon = 1.0 }", "");
-        assert_eq!(settle(noisy, true), (exact().with_exact_defaults(), None));
+        let private = BoostSpec { max_rows: ALL_ROWS / 3, ..exact().with_private_defaults() };
+        assert_eq!(settle(noisy.clone(), true), (private, None));
+        let (trees, note) = settle(noisy, false);
+        assert_eq!(trees, exact().with_exact_defaults());
+        assert!(note.unwrap().ends_with(&format!("to get private trees, {SERVICES_REMEDY}")));
     }
 
     #[test]

@@ -118,7 +118,7 @@ impl FittedBlocks {
             (read.summary.rows, read.summary.counted, workload.max_table_rows());
         let mut remarks = list_remarks(&read.summary, workload, schema);
         if takes_all {
-            remarks.extend((counted as u64 > most).then(|| {
+            remarks.extend((counted as u64 > most && !workload.has_private_trees()).then(|| {
                 format!(
                     "the table has {counted} usable rows, but the job expects at most {most} (max_rows), so each sum is capped \
                      at the maximum for {most} rows. Ask for a job with a larger max_rows"

@@ -20,7 +20,7 @@ use super::model_file::ModelFile;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RowCut {
-    /// The total is too small for any table to have exceeded the limit.
+    /// The total is too small for any table to have exceeded the limit, or the job counts all rows anyway.
     No,
     /// The result does not show whether a table exceeded the limit.
     Possible,
@@ -58,7 +58,9 @@ impl RowLimit {
         // Four deviations of the noise in a sealed job's total, whose variance is at most 6 per column, or 72.
         let margin = if workload.is_sealed() { (96 * columns.max(12)).isqrt() } else { 0 };
         let all_sampled = sampled.saturating_mul(first.len() as u64);
-        let cut = if !shows_rows {
+        let cut = if workload.has_private_trees() {
+            RowCut::No
+        } else if !shows_rows {
             RowCut::Possible
         } else if sampled_rows.is_some() && first_rows.abs_diff(all_sampled) <= margin {
             RowCut::Likely

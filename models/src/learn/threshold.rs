@@ -145,7 +145,7 @@ impl AlertChoice {
         let (Some(known), [first, ..]) = (known, curve) else {
             return Err(LearnError::Data(
                 "the model's precision is unknown, because it had no validation rows or too few positive ones. Train it with \
-                 `--validation-fraction 0.2`. Without such rows, `quorate predict` chooses alerts by number (`--alerts 100`), \
+                 `--validation-fraction 0.2`, unless its trees are private. Without such rows, `quorate predict` chooses alerts by number (`--alerts 100`), \
                  and an evaluation by their score (`--alert-at 0.2`)"
                     .to_owned(),
             ));

@@ -153,7 +153,8 @@ impl SchemaDocument {
         let is_target = |column: &&Column| {
             target.as_ref().is_some_and(|own| name_key(own) == name_key(&column.name))
         };
-        let declared = unused.clone();
+        let (declared, lacks_budget) =
+            (unused.clone(), workload.is_sealed() && !workload.has_private_trees());
         // A histogram cuts its column into bins of its own, and an evaluation keeps its model's.
         let is_training = !matches!(workload, Workload::Evaluate(_) | Workload::Audit(_));
         let keeps_kind = is_new && is_training && rows.has_target();
@@ -161,7 +162,7 @@ impl SchemaDocument {
             let is_same = |own: &Column| name_key(&own.name) == name_key(&column.name);
             let first = unused.iter().position(is_same).map(|at| unused.swap_remove(at));
             // The noise of other jobs covers every column that they read.
-            let again = declared.iter().find(|own| is_same(own) && !workload.is_sealed());
+            let again = declared.iter().find(|own| is_same(own) && !lacks_budget);
             let own = first.as_ref().or(again);
             own.is_none_or(|own| keeps_kind && !keeps_values_apart(&column.kind, &own.kind))
         };
@@ -174,7 +175,7 @@ impl SchemaDocument {
         unused.retain(|column| !lacks_levels(&column.kind));
         // Rows that are equal in the job's columns are held out together, so a seed could hold out all rows but one.
         // Other jobs have noise that hides a row, whatever columns they read.
-        (is_new && workload.is_sealed() && 4 * unused.len() > all).then(|| {
+        (is_new && lacks_budget && 4 * unused.len() > all).then(|| {
             let names: Vec<&str> = unused.iter().map(|column| column.name.as_str()).collect();
             format!(
                 "the job leaves out more than a quarter of the columns in the party's schema file (to allow that, write \

@@ -85,6 +85,10 @@ impl JobFlags {
             epsilon > 0.0 && epsilon.is_finite(),
             "--epsilon must be a positive number, such as 4"
         );
+        ensure!(
+            draft.train.is_none(),
+            "--epsilon does not apply to this model; use --model boost, or a job file with [train.steps] and [privacy]"
+        );
         let inherited = earlier.and_then(|model| Some(&model.noise.as_ref()?.data_set));
         let data_set = self.data_set.as_ref().or(inherited).map_or("default", Name::as_str);
         let table = serde_json::json!({ "epsilon": epsilon, "data_set": data_set });

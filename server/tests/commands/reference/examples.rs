@@ -4,7 +4,7 @@ use clap::Parser as _;
 use clap::error::ErrorKind;
 use quorate_client::api::{JobFile, job_examples};
 use quorate_client::schema_file::SchemaDocument;
-use quorate_protocols::checks::Check;
+use quorate_protocols::checks::{Check, LaterCheck};
 use quorate_server::commands::Cli;
 
 use super::links::OTHER_PAGES;
@@ -119,7 +119,9 @@ fn every_toml_block_of_the_manual_is_part_of_a_valid_file() {
 
 #[test]
 fn the_specifications_name_only_mutants_that_exist() {
-    let (known, mut count) = (Check::ALL.map(|check| format!("{check:?}")), 0);
+    let released = Check::ALL.map(|check| format!("{check:?}"));
+    let later = LaterCheck::ALL.map(|check| format!("{check:?}"));
+    let (known, mut count) = ([released.as_slice(), &later].concat(), 0);
     for page in list_pages("docs/spec") {
         let mut column = None;
         for line in read_file(&page).lines() {

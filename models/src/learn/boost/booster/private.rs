@@ -77,7 +77,8 @@ fn add_scores(
 
 fn add_column<T: Copy + Into<usize>>(values: &[T], scores: &[(usize, i64)], cells: &mut [i64]) {
     for (value, (first, score)) in values.iter().zip(scores) {
-        cells[first + (*value).into()] += score;
+        let cell = &mut cells[first.wrapping_add((*value).into())];
+        *cell = cell.wrapping_add(*score);
     }
 }
 
