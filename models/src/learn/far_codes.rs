@@ -17,12 +17,25 @@ fn is_nines(value: f64) -> bool {
     digits.len() >= 2 && digits.bytes().all(|digit| matches!(digit, b'9' | b'.'))
 }
 
+/// Returns whether programs tend to write this value for "none": nines, a round number, or the
+/// limit of a type.
+fn is_usual_code(value: f64) -> bool {
+    let digits = value.abs().to_string();
+    let is_limit = |bits: i32| value == 2f64.powi(bits) - 1.0 || value == -(2f64.powi(bits));
+    is_nines(value)
+        || digits.trim_end_matches('0').len() == 1
+        || value.abs() >= 1e18
+        || (15..=53).any(is_limit)
+}
+
 /// Returns whether some runs of equal values are codes, at a `distance` in spans of the others.
+/// Any other value that a tenth of the `rows` share counts as an amount.
 fn are_codes(runs: &[&[f64]], distance: f64, rows: usize) -> bool {
-    let are_few = 2 * runs.iter().map(|run| run.len()).sum::<usize>() <= rows;
+    let count: usize = runs.iter().map(|run| run.len()).sum();
+    let is_code = |run: &&[f64]| run.len() > 1 && (10 * count < rows || is_usual_code(run[0]));
     runs.is_empty()
-        || distance >= FAR && runs.iter().any(|run| run.len() > 1)
-        || distance >= FAR_NINES && are_few && runs.iter().any(|run| is_nines(run[0]))
+        || distance >= FAR && runs.iter().any(is_code)
+        || distance >= FAR_NINES && 2 * count <= rows && runs.iter().any(|run| is_nines(run[0]))
 }
 
 /// Returns the least and the largest of the sorted `values` that are no codes, if there are codes.
@@ -75,6 +88,8 @@ mod tests {
             &[(9_999_999_999.0, 12)][..],
             &[(9_999_999_999.0, 4000)],
             &[(9999.0, 1)],
+            &[(123_456_789.0, 20)],
+            &[(1e9, 400), (-2_147_483_648.0, 400)],
             &[(-9999.0, 30)],
             &[(2_147_483_647.0, 2), (-2_147_483_648.0, 2)],
             &[(99_997.0, 5), (99_998.0, 5), (99_999.0, 5), (f64::MIN, 3)],
@@ -92,6 +107,7 @@ mod tests {
         assert_eq!(find(0..400, &[(999.0, 20)]), None);
         assert_eq!(find(0..28, &[(999.0, 250)]), None);
         assert_eq!(find(0..400, &[(1e6, 1)]), None);
+        assert_eq!(find(0..400, &[(123_456_789.0, 100)]), None);
         assert_eq!(find((0..30).flat_map(|power| [1 << power; 2]), &[]), None);
         assert_eq!(find([0, 0], &[(1e6, 20)]), None);
         assert_eq!(find([], &[]), None);

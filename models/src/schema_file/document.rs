@@ -156,8 +156,7 @@ impl SchemaDocument {
         let (declared, lacks_budget) =
             (unused.clone(), workload.is_sealed() && !workload.has_private_trees());
         // A histogram cuts its column into bins of its own, and an evaluation keeps its model's.
-        let is_training = !matches!(workload, Workload::Evaluate(_) | Workload::Audit(_));
-        let keeps_kind = is_new && is_training && rows.has_target();
+        let keeps_kind = is_new && !workload.fills_gaps() && rows.has_target();
         let is_other = |column: &&Column| {
             let is_same = |own: &Column| name_key(&own.name) == name_key(&column.name);
             let first = unused.iter().position(is_same).map(|at| unused.swap_remove(at));

@@ -15,7 +15,7 @@ mod round;
 pub use aggregator::{AggregatorHalves, AggregatorRun, AggregatorStart, MaskedSum, RunProgress};
 pub use authority::{OpenedSearch, SearcherRun, deal, make_key};
 pub use messages::{Begin, OpenRun, SearchRequest};
-pub use private::{PrivateNoise, open_in_clear};
+pub use private::open_in_clear;
 pub use round::{SealedRound, derive_noise, read_result};
 
 pub use crate::workload::boost::blur::{REACH_WEIGHT, find_reach_cell};
@@ -24,6 +24,7 @@ pub use crate::workload::boost::noisy_bins::{SKETCH_CELLS, remove_noise};
 pub use crate::workload::boost::precision::shorten;
 pub use crate::workload::boost::private::{FULL_ODDS, PrivateStep};
 pub use crate::workload::boost::private_bins::{CLASS_WEIGHT, PRIVATE_CELLS};
+pub use crate::workload::boost::private_noise::PrivateNoise;
 pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, is_disabled};

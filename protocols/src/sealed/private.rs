@@ -1,11 +1,7 @@
-//! Implements the noise of private trees, which follows from the job's multiplier alone.
-//!
-//! Every round is charged the same rho, 1 / (2 multiplier^2). A level of splits spends less, and
-//! the round of the leaves spends what the levels of its tree have left. A job has one set of
-//! parties, so each of them has been charged at least what it has spent, after any round.
+//! Implements what a manifest of private trees says of their noise, and their reference in the clear.
 
 use quorate_crypto::keys::Identity;
-use quorate_crypto::search::private::{GumbelRule, ROW_BITS, SCORE_RANGE, choose_vartime};
+use quorate_crypto::search::private::choose_vartime;
 use quorate_crypto::sum::Label;
 
 use super::authority::prepare_open_noise;
@@ -14,49 +10,11 @@ use crate::job::Manifest;
 use crate::payload::OpenedSum;
 use crate::policy::NoiseSpec;
 use crate::rejection::{Code, Rejection};
-use crate::workload::BoostSpec;
-use crate::workload::boost::private::PrivateStep;
 use crate::workload::boost::private_bins::read_classes;
 
-/// The share of a round's rho that a level of splits spends.
-const SPLIT_SHARE: f64 = 0.75;
-/// The factor on all noise. It lowers delta by more than the samplers' truncation adds.
-const MARGIN: f64 = 1.001;
 /// Cases times the root of rho / 2 below which no joint model has beaten a bank's own. At epsilon 4,
 /// these are about 1,000 cases.
 const LEAST_SIGNAL: f64 = 400.0;
-
-/// The noise that each of two servers adds in a round of private trees.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PrivateNoise {
-    /// What the aggregator and the searcher add to a score.
-    pub choice: GumbelRule,
-    /// The variance of the discrete Gaussian that the searcher and the dealer add to an open word.
-    pub variance: u64,
-}
-
-impl PrivateNoise {
-    /// Returns the noise of a `round` of the whole training.
-    ///
-    /// # Errors
-    /// [`Code::BadManifest`] if there is no noise, or too much to draw.
-    pub fn of(trees: &BoostSpec, noise: Option<&NoiseSpec>, round: u32) -> Result<Self, Rejection> {
-        let multiplier = noise.map_or(0.0, |noise| MARGIN * noise.multiplier);
-        // A choice costs (range / scale)^2 / 8 (Cesar and Rogers, ALT 2021, lemma 3.2).
-        let scale = f64::from(SCORE_RANGE) * multiplier / (4.0 * SPLIT_SHARE).sqrt();
-        let choice = GumbelRule::with_scale(scale).ok_or_else(|| {
-            let why = "noise of this size cannot be drawn; raise epsilon or train fewer trees";
-            Rejection::new(Code::BadManifest, why)
-        })?;
-        let (squares, rounds) = match trees.find_private_step(round) {
-            PrivateStep::Counts => (trees.square_counts(round).max(1), 1.0),
-            _ => (1 << (2 * ROW_BITS), 1.0 + f64::from(trees.depth) * (1.0 - SPLIT_SHARE)),
-        };
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "below 2^50")]
-        let variance = (squares as f64 * multiplier * multiplier / rounds).ceil() as u64;
-        Ok(Self { choice, variance })
-    }
-}
 
 impl Manifest {
     /// Returns the noise that the parties add. The servers add that of private trees.
@@ -114,23 +72,4 @@ pub fn open_in_clear(
     body.extend(open.iter().zip(noise).map(|(sum, noise)| sum.wrapping_sub_unsigned(noise)));
     body.push(layout.find_deviation());
     Ok(OpenedSum { rows: 0, body })
-}
-
-#[cfg(test)]
-mod tests {
-    use quorate_crypto::dp::account::{delta_zcdp, rho_of_sigma, sigma_for_zcdp};
-
-    use super::*;
-
-    /// A job has fewer than 2^33 draws, and each is cut off with a probability below 2^-99.
-    #[test]
-    fn the_margin_pays_for_the_truncation_of_the_noise() {
-        for epsilon in [0.01, 0.1, 1.0, 4.0, 10.0] {
-            for delta in [1e-12, 1e-6, 1e-3] {
-                let rho = rho_of_sigma(MARGIN * sigma_for_zcdp(epsilon, 1, delta));
-                let truncation = libm::exp2(33.0 - 99.0) * (1.0 + libm::exp(epsilon));
-                assert!(delta_zcdp(rho, epsilon) + truncation < delta, "{epsilon} {delta}");
-            }
-        }
-    }
 }

@@ -15,7 +15,7 @@ use quorate_crypto::keys::Identity;
 use quorate_crypto::search::{NodeNoise, NoiseLots, SearchRule, SearchShape};
 use quorate_crypto::sum::Label;
 
-use super::private::PrivateNoise;
+use super::PrivateNoise;
 use crate::checks::{Check, LaterCheck, holds};
 use crate::job::Manifest;
 use crate::model::ModelState;

@@ -258,13 +258,10 @@ pub(super) fn trees_from(model: &ModelDocument, origin: &ModelOrigin) -> String 
 /// What the noise of a model's opened sums costs.
 pub(super) fn spent(noise: &NoiseSpec, model: &ModelFile) -> anyhow::Result<String> {
     let epsilon = noise.epsilon_of(u32::try_from(model.history.len()).unwrap_or(u32::MAX));
-    let rest = match &model.workload {
-        Workload::Boost(trees)
-            if trees.is_private() && (trees.rounds() as usize) > model.history.len() =>
-        {
-            ", for this job alone; earlier jobs of the same model add to it"
-        }
-        _ => "",
+    let is_continued = model.workload.rounds() as usize > model.history.len();
+    let rest = match is_continued && model.workload.has_private_trees() {
+        true => ", for this job alone; earlier jobs of the same model add to it",
+        false => "",
     };
     let unit = serde_json::to_value(noise.unit)?;
     let unit = unit.as_str().unwrap_or("unit");

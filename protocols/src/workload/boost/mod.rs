@@ -11,6 +11,7 @@ pub(crate) mod noisy_bins;
 pub(crate) mod precision;
 pub(crate) mod private;
 pub(crate) mod private_bins;
+pub(crate) mod private_noise;
 pub(crate) mod rules;
 mod schedule;
 pub(crate) mod sealed;
