@@ -4,7 +4,7 @@
 use pulp::bytemuck::{cast_slice, pod_read_unaligned};
 
 use super::field::{Factor, Products, add_quarters, multiply, weigh_entries};
-use super::simd::{Simd, VECTOR_BYTES, Vector, ZERO, repeat_word};
+use super::simd::{BitOps, Simd, VECTOR_BYTES, Vector, ZERO, repeat_word};
 use super::tapes::{Block, ROW_BITS, ROWS, Section, wipe};
 
 /// The points {0, 1, infinity}^7, at which the prover evaluates its first polynomial. Digit k of a
@@ -162,8 +162,22 @@ impl RowFolder {
     }
 
     /// Sets quarter q of `folded[j]` to the element of lane 128 q + j.
-    #[inline(never)]
     pub(super) fn fold<S: Simd>(&mut self, simd: S, block: &Block, folded: &mut Block) {
+        // Many processors have wider registers than they can multiply.
+        #[cfg(target_arch = "x86_64")]
+        {
+            use archmage::{SimdToken as _, X64V3Token, X64V4Token};
+            if let Some(wide) = X64V4Token::summon() {
+                return self.fold_with(wide, block, folded);
+            } else if let Some(wide) = X64V3Token::summon() {
+                return self.fold_with(wide, block, folded);
+            }
+        }
+        self.fold_with(simd, block, folded);
+    }
+
+    #[inline(never)]
+    fn fold_with<S: BitOps>(&mut self, simd: S, block: &Block, folded: &mut Block) {
         simd.run(
             #[inline(always)]
             || {
@@ -208,7 +222,7 @@ impl Drop for RowFolder {
 }
 
 #[inline(always)]
-fn add_subsets<S: Simd>(simd: S, [a, b, c, d]: &[Vector; 4], sums: &mut [Vector; 16]) {
+fn add_subsets<S: BitOps>(simd: S, [a, b, c, d]: &[Vector; 4], sums: &mut [Vector; 16]) {
     let (low, high) = ([ZERO, *a, *b, simd.xor(*a, *b)], [ZERO, *c, *d, simd.xor(*c, *d)]);
     for subset in 0..16 {
         sums[subset] = simd.xor(low[subset % 4], high[subset / 4]);
@@ -217,7 +231,7 @@ fn add_subsets<S: Simd>(simd: S, [a, b, c, d]: &[Vector; 4], sums: &mut [Vector;
 
 /// Transposes the 64 x 64 bits of each word's position (Warren, "Hacker's Delight", section 7-3).
 #[inline(always)]
-fn transpose<S: Simd>(simd: S, words: &mut [Vector; 64]) {
+fn transpose<S: BitOps>(simd: S, words: &mut [Vector; 64]) {
     for first in 0..8 {
         let mut eight = [ZERO; 8];
         for at in 0..8 {
@@ -237,7 +251,7 @@ fn transpose<S: Simd>(simd: S, words: &mut [Vector; 64]) {
 
 /// Does the three steps of a transposition that move bits by 4, 2 and 1 `units`.
 #[inline(always)]
-fn swap_bits<S: Simd>(simd: S, words: &mut [Vector; 8], units: u64) {
+fn swap_bits<S: BitOps>(simd: S, words: &mut [Vector; 8], units: u64) {
     for (step, lows) in [(4, [0, 1, 2, 3]), (2, [0, 1, 4, 5]), (1, [0, 2, 4, 6])] {
         let by = step as u64 * units;
         let (mask, by) = (repeat_word(u64::MAX / ((1 << by) + 1)), repeat_word(by));
@@ -246,6 +260,33 @@ fn swap_bits<S: Simd>(simd: S, words: &mut [Vector; 8], units: u64) {
             let swapped = simd.and(simd.xor(simd.shift_right(low, by), high), mask);
             words[lows[at]] = simd.xor(low, simd.shift_left(swapped, by));
             words[lows[at] + step] = simd.xor(high, swapped);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::field::split;
+    use super::super::simd::{Backend, Portable, with_simd};
+    use super::super::transcript::expand;
+    use super::*;
+
+    #[test]
+    fn every_backend_folds_a_lane_to_the_weights_of_its_rows() {
+        let (point, bits) = (expand(&[1; 32], ROW_BITS), expand(&[2; 32], 4 * ROWS));
+        let (block, weights) =
+            (pod_read_unaligned(cast_slice(&bits)), weigh_entries(Portable, &point));
+        let fold_lane = |lane: usize, quarter: usize| {
+            (0..ROWS)
+                .fold(0, |sum, row| sum ^ (weights[row] * (bits[4 * row + quarter] >> lane & 1)))
+        };
+        let expected = core::array::from_fn(|lane| [0, 1, 2, 3].map(|own| fold_lane(lane, own)));
+        let (mut folder, mut folded) = (RowFolder::new(Portable, &point), Box::new([ZERO; ROWS]));
+        folder.fold(Portable, &block, &mut folded);
+        assert_eq!(folded.map(split), expected);
+        for backend in Backend::list() {
+            with_simd!(backend, |simd| folder.fold_with(simd, &block, &mut folded));
+            assert_eq!(folded.map(split), expected, "{backend:?}");
         }
     }
 }

@@ -16,7 +16,7 @@ pub(super) const fn repeat_word(word: u64) -> Vector {
 }
 
 /// A set of instructions that this processor has. All operations take constant time.
-pub(super) trait Simd: Copy {
+pub(super) trait BitOps: Copy {
     /// Compiles `work` for these instructions. All that it calls must be `#[inline(always)]`.
     fn run<R>(self, work: impl FnOnce() -> R) -> R;
     fn xor(self, a: Vector, b: Vector) -> Vector;
@@ -27,15 +27,19 @@ pub(super) trait Simd: Copy {
     /// Returns, in each quarter, the low word of `a` and then that of `b`.
     fn pair_low(self, a: Vector, b: Vector) -> Vector;
     fn pair_high(self, a: Vector, b: Vector) -> Vector;
+}
+
+/// A set of instructions that also multiplies.
+pub(super) trait Simd: BitOps {
     /// Returns, in each quarter, the carry-less product of the low words.
     fn multiply_low(self, a: Vector, b: Vector) -> Vector;
     fn multiply_high(self, a: Vector, b: Vector) -> Vector;
 }
 
-/// Implements [`Simd`], given each operation on one register.
+/// Implements [`BitOps`] for some tokens or [`Simd`] for one, given each operation on one register.
 macro_rules! implement {
-    (#[$compile:meta] $token:ident, $register:ty, |$a:ident, $b:ident| $($name:ident: $body:expr,)*) => {
-        impl Simd for $token {
+    (#[$compile:meta] BitOps for $($token:ident)&+, $register:ty, $all:tt) => {
+        $(impl BitOps for $token {
             #[inline(always)]
             fn run<R>(self, work: impl FnOnce() -> R) -> R {
                 #[$compile]
@@ -45,20 +49,28 @@ macro_rules! implement {
                 run(self, work)
             }
 
-            $(#[inline(always)]
-            fn $name(self, a: Vector, b: Vector) -> Vector {
-                #[$compile]
-                fn of_register(_token: $token, $a: $register, $b: $register) -> $register {
-                    $body
-                }
-                type Registers = [$register; VECTOR_BYTES / size_of::<$register>()];
-                let (mut a, b): (Registers, Registers) = (cast(a), cast(b));
-                for at in 0..a.len() {
-                    a[at] = of_register(self, a[at], b[at]);
-                }
-                cast(a)
-            })*
+            implement!(@each #[$compile] $token, $register, $all);
+        })+
+    };
+    (#[$compile:meta] Simd for $token:ident, $register:ty, $all:tt) => {
+        impl Simd for $token {
+            implement!(@each #[$compile] $token, $register, $all);
         }
+    };
+    (@each #[$compile:meta] $token:ident, $register:ty, { |$a:ident, $b:ident| $($name:ident: $body:expr,)* }) => {
+        $(#[inline(always)]
+        fn $name(self, a: Vector, b: Vector) -> Vector {
+            #[$compile]
+            fn of_register(_token: $token, $a: $register, $b: $register) -> $register {
+                $body
+            }
+            type Registers = [$register; VECTOR_BYTES / size_of::<$register>()];
+            let (mut a, b): (Registers, Registers) = (cast(a), cast(b));
+            for at in 0..a.len() {
+                a[at] = of_register(self, a[at], b[at]);
+            }
+            cast(a)
+        })*
     };
 }
 
@@ -66,45 +78,48 @@ macro_rules! implement {
 mod x86 {
     use core::arch::x86_64::*;
 
-    use archmage::{X64CryptoToken, X64V3CryptoToken, X64V4xToken, arcane};
+    use archmage::{X64CryptoToken, X64V3CryptoToken, X64V3Token, X64V4Token, X64V4xToken, arcane};
 
-    use super::{Simd, VECTOR_BYTES, Vector, cast};
+    use super::{BitOps, Simd, VECTOR_BYTES, Vector, cast};
 
-    implement! {
-        #[arcane] X64V4xToken, __m512i, |a, b|
+    implement!(#[arcane] BitOps for X64V4Token & X64V4xToken, __m512i, { |a, b|
         xor: _mm512_xor_si512(a, b),
         and: _mm512_and_si512(a, b),
         shift_left: _mm512_sllv_epi64(a, b),
         shift_right: _mm512_srlv_epi64(a, b),
         pair_low: _mm512_unpacklo_epi64(a, b),
         pair_high: _mm512_unpackhi_epi64(a, b),
+    });
+    implement!(#[arcane] Simd for X64V4xToken, __m512i, { |a, b|
         multiply_low: _mm512_clmulepi64_epi128::<0x00>(a, b),
         multiply_high: _mm512_clmulepi64_epi128::<0x11>(a, b),
-    }
+    });
 
-    implement! {
-        #[arcane] X64V3CryptoToken, __m256i, |a, b|
+    implement!(#[arcane] BitOps for X64V3Token & X64V3CryptoToken, __m256i, { |a, b|
         xor: _mm256_xor_si256(a, b),
         and: _mm256_and_si256(a, b),
         shift_left: _mm256_sllv_epi64(a, b),
         shift_right: _mm256_srlv_epi64(a, b),
         pair_low: _mm256_unpacklo_epi64(a, b),
         pair_high: _mm256_unpackhi_epi64(a, b),
+    });
+    implement!(#[arcane] Simd for X64V3CryptoToken, __m256i, { |a, b|
         multiply_low: _mm256_clmulepi64_epi128::<0x00>(a, b),
         multiply_high: _mm256_clmulepi64_epi128::<0x11>(a, b),
-    }
+    });
 
-    implement! {
-        #[arcane] X64CryptoToken, __m128i, |a, b|
+    implement!(#[arcane] BitOps for X64CryptoToken, __m128i, { |a, b|
         xor: _mm_xor_si128(a, b),
         and: _mm_and_si128(a, b),
         shift_left: _mm_sll_epi64(a, b),
         shift_right: _mm_srl_epi64(a, b),
         pair_low: _mm_unpacklo_epi64(a, b),
         pair_high: _mm_unpackhi_epi64(a, b),
+    });
+    implement!(#[arcane] Simd for X64CryptoToken, __m128i, { |a, b|
         multiply_low: _mm_clmulepi64_si128::<0x00>(a, b),
         multiply_high: _mm_clmulepi64_si128::<0x11>(a, b),
-    }
+    });
 }
 
 #[cfg(target_arch = "aarch64")]
@@ -113,19 +128,20 @@ mod arm {
 
     use archmage::{NeonAesToken, arcane};
 
-    use super::{Simd, VECTOR_BYTES, Vector, cast};
+    use super::{BitOps, Simd, VECTOR_BYTES, Vector, cast};
 
-    implement! {
-        #[arcane] NeonAesToken, uint64x2_t, |a, b|
+    implement!(#[arcane] BitOps for NeonAesToken, uint64x2_t, { |a, b|
         xor: veorq_u64(a, b),
         and: vandq_u64(a, b),
         shift_left: vshlq_u64(a, cast(b)),
         shift_right: vshlq_u64(a, vnegq_s64(cast(b))),
         pair_low: vzip1q_u64(a, b),
         pair_high: vzip2q_u64(a, b),
+    });
+    implement!(#[arcane] Simd for NeonAesToken, uint64x2_t, { |a, b|
         multiply_low: cast(vmull_p64(vgetq_lane_u64::<0>(a), vgetq_lane_u64::<0>(b))),
         multiply_high: cast(vmull_p64(vgetq_lane_u64::<1>(a), vgetq_lane_u64::<1>(b))),
-    }
+    });
 }
 
 /// Any processor.
@@ -145,17 +161,18 @@ fn multiply_words(a: u64, b: u64) -> [u64; 2] {
     cast(product)
 }
 
-implement! {
-    #[inline] Portable, [u64; 2], |a, b|
+implement!(#[inline] BitOps for Portable, [u64; 2], { |a, b|
     xor: [a[0] ^ b[0], a[1] ^ b[1]],
     and: [a[0] & b[0], a[1] & b[1]],
     shift_left: [a[0] << b[0], a[1] << b[1]],
     shift_right: [a[0] >> b[0], a[1] >> b[1]],
     pair_low: [a[0], b[0]],
     pair_high: [a[1], b[1]],
+});
+implement!(#[inline] Simd for Portable, [u64; 2], { |a, b|
     multiply_low: multiply_words(a[0], b[0]),
     multiply_high: multiply_words(a[1], b[1]),
-}
+});
 
 /// One of the implementations of [`Simd`].
 #[derive(Clone, Copy, Debug)]

@@ -13,7 +13,7 @@ pub(super) type LookupColumn<'a> = (&'a [u8], &'a ByteTable);
 mod x86 {
     use core::arch::x86_64::*;
 
-    use archmage::{SimdToken as _, X64V4xToken, arcane};
+    use archmage::{SimdToken as _, X64V4Token, X64V4xToken, arcane};
     use pulp::cast;
 
     use super::LookupColumn;
@@ -60,12 +60,12 @@ mod x86 {
         nodes: &[u8],
         values: &[i64],
     ) -> bool {
-        let token = X64V4xToken::summon().filter(|_| values.len() <= 32);
+        let token = X64V4Token::summon().filter(|_| values.len() <= 32);
         token.map(|token| add_values(token, scores, nodes, values)).is_some()
     }
 
     #[arcane]
-    fn add_values(_token: X64V4xToken, scores: &mut [i64], nodes: &[u8], values: &[i64]) {
+    fn add_values(_token: X64V4Token, scores: &mut [i64], nodes: &[u8], values: &[i64]) {
         let mut padded = [0; 32];
         padded[..values.len()].copy_from_slice(values);
         let [a, b, c, d]: [__m512i; 4] = cast(padded);
@@ -88,11 +88,11 @@ mod x86 {
     /// Returns the position of the last of the ascending `bounds` that each value reaches, unless this processor has no
     /// instruction for that. The number of bounds is a power of two, and the first is never compared.
     pub(in super::super) fn try_search(bounds: &[u32], values: &[u32]) -> Option<Vec<u32>> {
-        X64V4xToken::summon().map(|token| search(token, bounds, values))
+        X64V4Token::summon().map(|token| search(token, bounds, values))
     }
 
     #[arcane]
-    fn search(_token: X64V4xToken, bounds: &[u32], values: &[u32]) -> Vec<u32> {
+    fn search(_token: X64V4Token, bounds: &[u32], values: &[u32]) -> Vec<u32> {
         // The bounds that each step of a binary search can meet.
         let list_level = |level: u32| {
             let step = bounds.len() >> (level + 1);
