@@ -26,10 +26,13 @@ impl TableMemory {
         if own == 0 {
             return Ok(None);
         }
-        if self.most_trainings.is_some() && has_lost_trainings(&self.store).await? {
-            let why = "this store is an older copy, so its count of sealed trainings may be too low; \
-                       lower --max-sealed-trainings by the later trainings, and confirm that with \
-                       `quorate party budget --limit EPSILON`";
+        if self.most_trainings.is_some() && has_lost_trainings(&self.store, &self.data_set).await? {
+            let why = format!(
+                "this store is an older copy, so its count of sealed trainings may be too low; \
+                 lower --max-sealed-trainings by the later trainings, and confirm that with \
+                 `quorate party budget --data-set {} --limit EPSILON`",
+                self.data_set
+            );
             return Err(PartyError::from(Rejection::new(Code::BudgetSpent, why)).into());
         }
         let mut spent = 0;

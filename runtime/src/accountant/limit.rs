@@ -12,7 +12,8 @@ use crate::store::{Batch, Store, StoreError};
 pub const BUDGET_LIMIT: &str = "budget-limit";
 /// Kind of the empty record of a party that was rolled back. A data set without a limit then has [`CLOSED`].
 const LOST_CHARGES: &str = "lost-charges";
-/// Key of a second such record, which closes the count of sealed trainings until a limit is fixed.
+/// Key of a second such record, which closes the counts of sealed trainings. Followed by a slash and a data set,
+/// it reopens one count.
 const TRAININGS: &str = "trainings";
 const CLOSED: BudgetLimit = BudgetLimit { epsilon: 0.0, is_fixed: true };
 /// Key of an authority's limit, which binds each data set.
@@ -83,15 +84,20 @@ pub async fn open_accountant(
 /// Failures of the store.
 pub async fn fix_limit(store: &Store, data_set: &Name, epsilon: f64) -> Result<(), StoreError> {
     BudgetLimit { epsilon, is_fixed: true }.write(store, data_set.as_str()).await?;
-    store.commit(Batch::new().del_record(LOST_CHARGES, TRAININGS)).await
+    if has_lost_trainings(store, data_set.as_str()).await? {
+        let key = format!("{TRAININGS}/{data_set}");
+        store.commit(Batch::new().put_record(LOST_CHARGES, &key, Vec::new())).await?;
+    }
+    Ok(())
 }
 
 /// Returns whether a party may have lost sealed trainings that its owner has not allowed for.
 ///
 /// # Errors
 /// Failures of the store.
-pub async fn has_lost_trainings(store: &Store) -> Result<bool, StoreError> {
-    Ok(store.get_record(LOST_CHARGES, TRAININGS).await?.is_some())
+pub async fn has_lost_trainings(store: &Store, data_set: &str) -> Result<bool, StoreError> {
+    let keys = store.list_keys(LOST_CHARGES, TRAININGS).await?;
+    Ok(!keys.is_empty() && !keys.contains(&format!("{TRAININGS}/{data_set}")))
 }
 
 /// Sets a party's limits to 0 after a rollback, which may have lost charges.
@@ -99,8 +105,8 @@ pub async fn has_lost_trainings(store: &Store) -> Result<bool, StoreError> {
 /// # Errors
 /// Failures of the store.
 pub async fn close_limits(store: &Store) -> Result<(), StoreError> {
-    let closed =
-        Batch::new().del_records(BUDGET_LIMIT, "").put_record(LOST_CHARGES, "", Vec::new());
+    let closed = Batch::new().del_records(BUDGET_LIMIT, "").del_records(LOST_CHARGES, "");
+    let closed = closed.put_record(LOST_CHARGES, "", Vec::new());
     store.commit(closed.put_record(LOST_CHARGES, TRAININGS, Vec::new())).await?;
     tracing::warn!(
         "this older store may lack charges, so it rejects jobs with noise; set a limit that allows for the later jobs with \

@@ -453,6 +453,21 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_limit_reopens_only_its_own_count_of_trainings_until_the_next_restore() {
+        let (_dir, store) = store().await;
+        let cards = Name::new("cards").unwrap();
+        let is_closed = async |name| limit::has_lost_trainings(&store, name).await.unwrap();
+        limit::fix_limit(&store, &cards, 1.0).await.unwrap();
+        assert!(!is_closed("loans").await);
+        for _ in 0..2 {
+            limit::close_limits(&store).await.unwrap();
+            assert!(is_closed("cards").await);
+            limit::fix_limit(&store, &cards, 1.0).await.unwrap();
+            assert!(!is_closed("cards").await && is_closed("loans").await);
+        }
+    }
+
+    #[tokio::test]
     async fn a_window_is_charged_to_all_its_months_or_to_none() {
         let (_dir, store) = store().await;
         let [may, june] = ["2026-05", "2026-06"].map(|name| Name::new(name).unwrap());
