@@ -228,11 +228,13 @@ pub enum LaterCheck {
     OutputSalt = 54,
     /// A party that requires verification rejects unchecked trees.
     RequireChecked = 55,
+    /// A standby keeps only positions from acknowledged commits.
+    AcknowledgedCommit = 56,
 }
 
 impl LaterCheck {
     /// All later checks.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::ValueNoise,
         Self::InputTags,
         Self::TagKeyId,
@@ -247,6 +249,7 @@ impl LaterCheck {
         Self::Certificates,
         Self::OutputSalt,
         Self::RequireChecked,
+        Self::AcknowledgedCommit,
     ];
 
     /// Switches this check off, as [`disable`] does.

@@ -48,12 +48,17 @@ pub struct PositionAnswer {
 }
 
 impl PositionAnswer {
-    /// Returns the number that the owner of `key` gave to `holder`, if it exceeds the `stored` one.
+    /// Returns the number that the owner of `key` gave to `holder`.
+    #[must_use]
+    pub fn find_own(&self, key: &VerifyKey, holder: &Name) -> Option<u64> {
+        let own = self.position.as_ref()?.verify(key).ok()?;
+        (own.holder == *holder).then_some(own.number)
+    }
+
+    /// Returns that number if it exceeds the `stored` one.
     #[must_use]
     pub fn find_lost(&self, key: &VerifyKey, holder: &Name, stored: u64) -> Option<u64> {
-        let own = self.position.as_ref()?.verify(key).ok()?;
-        let is_lost = own.holder == *holder && !holds(Check::Witness, own.number <= stored);
-        is_lost.then_some(own.number)
+        self.find_own(key, holder).filter(|number| !holds(Check::Witness, *number <= stored))
     }
 }
 

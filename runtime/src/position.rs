@@ -31,8 +31,9 @@ fn parse_number(record: Option<&[u8]>) -> Result<u64, StoreError> {
 impl PositionCounter<'_> {
     /// Returns the counter and its record.
     async fn read(&self) -> Result<(u64, Option<Vec<u8>>), StoreError> {
-        let floor = self.store.get_record(POSITION, FLOOR).await?;
-        let own = self.store.get_record(POSITION, self.holder.as_str()).await?;
+        let names = [(POSITION, FLOOR), (POSITION, self.holder.as_str())];
+        let mut records = self.store.get_records(&names).await?.into_iter();
+        let (floor, own) = (records.next().flatten(), records.next().flatten());
         Ok((parse_number(floor.as_deref())?.max(parse_number(own.as_deref())?), own))
     }
 
@@ -80,6 +81,43 @@ impl PositionCounter<'_> {
     }
 }
 
+/// What an aggregator still has to settle with its authorities, also after a restart.
+#[derive(Clone, Copy)]
+pub enum PendingExchange {
+    /// An authority has missed a new position.
+    Announcement,
+    /// The store is in new files, and may have lost nothing.
+    Move,
+}
+
+impl PendingExchange {
+    /// No authority's name has a slash.
+    const fn key(self) -> &'static str {
+        match self {
+            Self::Announcement => "/announcement",
+            Self::Move => "/move",
+        }
+    }
+
+    /// Returns the write that makes this pending.
+    pub fn begin(self, details: Vec<u8>) -> Batch {
+        Batch::new().put_record(POSITION, self.key(), details)
+    }
+
+    /// Returns the write that settles it.
+    pub fn end(self) -> Batch {
+        Batch::new().del_record(POSITION, self.key())
+    }
+
+    /// Returns its details while it is pending.
+    ///
+    /// # Errors
+    /// Failures of the store.
+    pub async fn read(self, store: &Store) -> Result<Option<Vec<u8>>, StoreError> {
+        store.get_record(POSITION, self.key()).await
+    }
+}
+
 /// Returns whether a peer has proved that the store is an older copy.
 ///
 /// # Errors
@@ -91,5 +129,6 @@ pub async fn is_behind(store: &Store) -> Result<bool, StoreError> {
 /// Returns the writes by which a store that handles its restore skips the positions that it has lost,
 /// so that it reacts only once. Counters grow far more slowly than the clock.
 pub fn skip_lost_positions() -> Batch {
-    Batch::new().del_record(BEHIND, "").put_record(POSITION, FLOOR, encode(&now_ms()))
+    let settled = PendingExchange::Announcement.end().and(PendingExchange::Move.end());
+    settled.del_record(BEHIND, "").put_record(POSITION, FLOOR, encode(&now_ms()))
 }

@@ -11,11 +11,11 @@ pub use crate::accountant::limit::{
     BUDGET_LIMIT, close_limits, fix_limit, has_lost_trainings, list_limits, open_accountant,
 };
 pub use crate::legacy::outage::OutageCause;
-pub use crate::position::{PositionCounter, is_behind, skip_lost_positions};
+pub use crate::position::{PendingExchange, PositionCounter, is_behind, skip_lost_positions};
 pub use crate::services::client_certificate::use_client_certificate;
 pub use crate::store::internal::{
-    claim_folder, find_orphaned_token, has_terms, inspect_store, is_claimed, is_unclaimed_copy,
-    lacks_guard, note_first_location, read_page,
+    claim_folder, find_orphaned_token, has_terms, inspect_store, is_claimed, is_declared_restored,
+    is_unclaimed_copy, lacks_guard, note_first_location, read_page,
 };
 pub use crate::store::owner::StoreOwner;
 pub use crate::store::seal::FirstSealing;

@@ -82,13 +82,15 @@ impl Batch {
         self.ops.iter().any(|op| matches!(op, Op::PutRecord { kind, .. } if kind == of))
     }
 
-    /// Returns whether a shared store must [detect the loss](super::marks) of this batch.
+    /// Returns whether a shared store must [detect the loss](super::detectors::marks) of this batch.
     #[cfg(feature = "shared")]
     pub(super) fn needs_mark(&self) -> bool {
         self.ops.iter().any(|op| match op {
-            Op::Fact(event, _) => super::marks::MARKED_EVENTS.contains(&event.predicate.as_str()),
+            Op::Fact(event, _) => {
+                super::detectors::marks::MARKED_EVENTS.contains(&event.predicate.as_str())
+            }
             Op::InsertRecord { kind, .. } | Op::SwapRecord { kind, .. } => {
-                kind == super::location::KIND
+                kind == super::detectors::location::KIND
             }
             _ => false,
         })

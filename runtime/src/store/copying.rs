@@ -89,7 +89,7 @@ impl Store {
         let (earlier, mut keys) = (to.get_record(COPY_ID, "").await?, self.keys().await?);
         // This move is not a restore, but an earlier restore of the folder must still be noticed.
         if self.check_location().await?.is_none() {
-            keys.1.retain(|(kind, _)| kind != super::location::KIND);
+            keys.1.retain(|(kind, _)| kind != super::detectors::location::KIND);
         }
         match to.get_record(COPYING, "").await?.as_deref() {
             // The other folder may be closed already, and then this database is its only successor.

@@ -9,9 +9,10 @@ use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{Connection as _, SqliteConnection};
 
 use super::audit_log::{AuditEntry, AuditRow, logged};
+use super::detectors::location;
 use super::{
-    BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, location, make_dir, open_private,
-    sync_dir, to_db,
+    BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, make_dir, open_private, sync_dir,
+    to_db,
 };
 use crate::clock::os_rng;
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use sqlx::Connection as _;
 
+use super::detectors::location;
 use super::folder::connect;
 use super::{DATABASE, LOCK, Store, StoreError, StoreOptions, StoreUse, TERM_FILE};
 
@@ -38,7 +39,7 @@ pub async fn read_page(
 /// Records where a new PostgreSQL store is, so that a dump from before the first start counts as a copy, too.
 pub async fn note_first_location(store: &Store) -> Result<(), StoreError> {
     if !store.is_embedded() {
-        store.first_record(super::location::KIND, "", store.locate().await?.into_bytes()).await?;
+        store.first_record(location::KIND, "", store.locate().await?.into_bytes()).await?;
     }
     #[cfg(feature = "shared")]
     if let Some(shared) = store.shared()
@@ -48,6 +49,11 @@ pub async fn note_first_location(store: &Store) -> Result<(), StoreError> {
         store.commit(timeline.record).await?;
     }
     Ok(())
+}
+
+/// Returns whether a backup, an operator or a peer has declared the store an older copy.
+pub async fn is_declared_restored(store: &Store) -> Result<bool, StoreError> {
+    Ok(store.get_record(location::KIND, "").await?.as_deref() == Some(location::RESTORED))
 }
 
 /// Returns whether `dir` has an embedded store that has no rollback guard.

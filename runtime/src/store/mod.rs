@@ -39,17 +39,15 @@ mod copying;
 #[cfg(feature = "shared")]
 mod database_tls;
 mod db;
+mod detectors;
 #[cfg(feature = "shared")]
 mod fenced;
 pub mod folder;
 mod inputs;
 pub(crate) mod internal;
 mod leaves;
-mod location;
 mod long;
 mod machines;
-#[cfg(feature = "shared")]
-mod marks;
 mod modes;
 pub(crate) mod owner;
 #[cfg(feature = "shared")]
@@ -68,8 +66,6 @@ pub(crate) mod standby;
 mod states;
 #[cfg(feature = "shared")]
 mod term_mark;
-#[cfg(feature = "shared")]
-mod timeline;
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
@@ -95,8 +91,8 @@ pub use blobs::Blobs;
 pub use commit::Soon;
 #[cfg(feature = "shared")]
 pub use copying::Copied;
+pub use detectors::location::NewStoreLocation;
 pub use leaves::EnteredEvent;
-pub use location::NewStoreLocation;
 pub(crate) use long::LongFile;
 pub use seal::StoreKey;
 #[cfg(feature = "shared")]

@@ -26,8 +26,8 @@ use sqlx::{Connection as _, PgConnection, PgTransaction, Row as _, SqlSafeStr as
 use super::blobs::BucketClients;
 use super::database_tls::apply_tls_settings;
 use super::db::{Conn, Db, FACTS};
+use super::detectors::timeline::{TimelineGuard, split_replication_setting};
 use super::s3_client::NoRedirectConnector;
-use super::timeline::{TimelineGuard, split_replication_setting};
 use super::{Batch, Store, StoreError};
 use crate::clock::os_rng;
 

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use quorate_protocols::checks::LaterCheck;
 use rand_core::Rng as _;
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::{Connection as _, PgConnection, SqlSafeStr as _};
@@ -16,11 +17,11 @@ use sqlx::{Connection as _, PgConnection, SqlSafeStr as _};
 use super::acknowledged::CommitListener;
 pub use super::copying::{copy_authority, finish_authority_copy};
 use super::db::Db;
+use super::detectors::timeline::{check_standbys, fetch_timeline};
 use super::fenced::FencedSession;
 use super::rollback_guard::{KIND, OLDER};
 use super::shared::{DatabaseAddress, KEEP_ALIVE, check_sessions, explain_migration, within};
 use super::term_mark::{LatestTerm, TermMark};
-use super::timeline::{check_standbys, fetch_timeline};
 use super::{BLOBS, Blobs, Store, StoreError, StoreOptions, blocking, prepare};
 use crate::clock::os_rng;
 
@@ -275,8 +276,9 @@ impl Standby {
         // Ending a session reveals a commit that no replica has. The active process begins a transaction only after the
         // one before it was acknowledged, so only a commit with a later beat can have been acted on for certain.
         let before = self.seen.replace((latest.mark, latest.beats));
-        let proved =
-            before.filter(|(mark, beats)| mark.id == latest.mark.id && *beats < latest.beats);
+        let proved = before.filter(|(mark, beats)| {
+            mark.id == latest.mark.id && LaterCheck::AcknowledgedCommit.holds(*beats < latest.beats)
+        });
         if let Some((mark, _)) = proved.filter(|(mark, _)| !is_writer && self.known != Some(*mark))
         {
             mark.save(self.store.dir()).await?;

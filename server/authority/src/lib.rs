@@ -473,7 +473,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .merge(audit_log::routes(guard, watching))
         .merge(log_routes::routes(guard, &authority.log, is_log_public))
         .merge(token_routes(guard))
-        .merge(openapi::routes(guard, operations::list()))
+        .merge(openapi::routes(guard, operations::list))
         .layer(from_fn_with_state(Arc::clone(authority), wrap_route))
 }
 
@@ -484,6 +484,7 @@ async fn wrap_route(
     next: Next,
 ) -> Answer<Response> {
     routes::check_length(&request)?;
+    authority.log.check_presented(request.headers()).await?;
     Ok(revocations::report(&authority, request, next).await)
 }
 

@@ -31,11 +31,11 @@ use quorate_runtime::connections::{Connections, Requests as _};
 use quorate_runtime::invitations::KnownService;
 use quorate_runtime::machine::log_line;
 use quorate_runtime::store::{Batch, Store};
-use quorate_service::access::AccessGuard;
+use quorate_service::access::{AccessGuard, POSITION_HEADER};
 use quorate_service::http::limits::bounded;
 use quorate_service::routes::MESSAGE_BYTES;
 use quorate_service::tls_dates::choose_remedy;
-use reqwest::{Method, Response, StatusCode};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
 
 use crate::aggregator::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
 use party_lists::PartyLists;
@@ -103,6 +103,8 @@ pub(crate) struct AuthorityClients {
     known: RwLock<Vec<PinnedEndpoint>>,
     /// Whether each authority supported sealed trees in its last answer, by address.
     seals: RwLock<HashMap<String, Option<u8>>>,
+    /// The value of [`POSITION_HEADER`], by address.
+    positions: RwLock<HashMap<String, String>>,
     lists: PartyLists,
     guard: Arc<AccessGuard>,
     http: Connections,
@@ -149,7 +151,17 @@ impl AuthorityClients {
             }
         }
         let (known, lists, guard) = (RwLock::new(known), PartyLists::default(), Arc::clone(guard));
-        Ok(Self { store, tenant, urls, known, seals: RwLock::default(), lists, guard, http })
+        Ok(Self {
+            positions: RwLock::default(),
+            store,
+            tenant,
+            urls,
+            known,
+            seals: RwLock::default(),
+            lists,
+            guard,
+            http,
+        })
     }
 
     /// Returns the authorities that were reached at any time.
@@ -516,6 +528,20 @@ impl AuthorityClients {
         self.exchange((&url, &format!("{url}/v1/jobs/{job}/end")), notice, MESSAGE_BYTES).await
     }
 
+    /// Makes later requests present this checkpoint to the authority at `url`.
+    pub(super) fn hold_position(&self, url: &str, checkpoint: &str) {
+        let mut positions = self.positions.write().unwrap_or_else(PoisonError::into_inner);
+        positions.insert(url.to_owned(), hex::encode(checkpoint));
+    }
+
+    fn begin_post(&self, url: &str, path: &str) -> RequestBuilder {
+        let request = self.http.request(Method::POST, path).timeout(TIMEOUT);
+        match self.positions.read().unwrap_or_else(PoisonError::into_inner).get(url) {
+            Some(position) => request.header(POSITION_HEADER, position),
+            None => request,
+        }
+    }
+
     /// Posts a request once, and returns an answer of at most `most` bytes or a refusal for good. The outer error may pass.
     async fn exchange(
         &self,
@@ -523,7 +549,7 @@ impl AuthorityClients {
         request: Vec<u8>,
         most: usize,
     ) -> Result<Result<Vec<u8>, Rejection>, ExchangeFault> {
-        let asked = self.http.request(Method::POST, path).timeout(TIMEOUT);
+        let asked = self.begin_post(url, path);
         let answer = quorate_runtime::ports::send(asked.body(request)).await;
         let answer = answer.map_err(|error| error.without_url().to_string())?;
         self.http.heard(path, answer.headers());
@@ -604,7 +630,7 @@ impl AuthorityClients {
     ) -> anyhow::Result<Response> {
         let url = self.url(to).context("its address is not known")?;
         let path = format!("{url}/v1/jobs/{job}/{route}");
-        let asked = self.http.request(Method::POST, &path).timeout(TIMEOUT);
+        let asked = self.begin_post(&url, &path);
         let answer = quorate_runtime::ports::send(asked.body(request.to_wire())).await;
         let answer = answer.map_err(reqwest::Error::without_url)?;
         self.http.heard(&path, answer.headers());

@@ -19,7 +19,7 @@ use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 use serde_json::json;
 
-use super::{SharedAggregator, find_lost_sum};
+use super::{SharedAggregator, find_lost_file};
 
 /// Largest archive. It is held in memory, and `quorate backup` accepts 256 MiB after encryption.
 const MAX_MIB: u64 = 250;
@@ -50,7 +50,7 @@ pub(super) async fn back_up(
         taken => taken?,
     };
     // An incomplete backup could replace the last complete one.
-    if let Some(lost) = find_lost_sum(snapshot.dir()).await? {
+    if let Some(lost) = find_lost_file(snapshot.dir()).await? {
         return Err(refuse(&lost));
     }
     let about = json!({ "recipients": recipients });

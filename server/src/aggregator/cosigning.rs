@@ -33,7 +33,7 @@ use super::{Aggregator, ResultEntry, SharedAggregator};
 /// How long the aggregator waits for an authority's checkpoint.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum size of a party's cosigned checkpoint, in bytes. It leaves room for post-quantum signatures.
-pub(super) const MAX_COSIGNED_BYTES: usize = 16 << 10;
+const MAX_COSIGNED_BYTES: usize = 16 << 10;
 
 /// Returns the checkpoints of a service that the parties of a job cosigned last, if the query asks for them.
 async fn list_cosigned(
@@ -56,12 +56,12 @@ async fn list_cosigned(
     Ok(notes)
 }
 
-/// Posts to an authority's route under `/v1`. Returns `None` if the authority rejects that, as an earlier version does.
+/// Posts to an authority's route under `/v1`. Returns the status if the authority rejects that, as an earlier version does.
 pub(super) async fn post(
     aggregator: &Aggregator,
     (authority, route): (&PinnedEndpoint, &str),
     body: Vec<u8>,
-) -> Result<Option<Vec<u8>>, Rejection> {
+) -> Result<Result<Vec<u8>, StatusCode>, Rejection> {
     let away = || {
         let why = format!(
             "authority {} does not answer, so its log cannot be cosigned",
@@ -78,9 +78,9 @@ pub(super) async fn post(
             Err(away())
         }
         status if status.is_success() => {
-            bounded(answer, MESSAGE_BYTES).await.map(Some).map_err(|_| away())
+            bounded(answer, MESSAGE_BYTES).await.map(Ok).map_err(|_| away())
         }
-        _ => Ok(None),
+        status => Ok(Err(status)),
     }
 }
 
@@ -100,7 +100,7 @@ async fn relay(
     };
     let body = serde_json::to_vec(&relayed).unwrap_or_default();
     let answer = post(aggregator, (authority, "log/updates"), body).await?;
-    Ok(answer.and_then(|body| from_json(&body).ok()))
+    Ok(answer.ok().and_then(|body| from_json(&body).ok()))
 }
 
 /// Returns the newest checkpoint of the aggregator if it keeps a log, and of each authority that answers.

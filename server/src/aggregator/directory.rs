@@ -116,6 +116,7 @@ impl PrincipalDirectory for Aggregator {
         Box::pin(async {
             let mut all = [self.authorities.findings().await, self.forgotten.findings()].concat();
             all.extend(self.find_suspended().await?);
+            all.extend(self.find_shared_files().await?);
             all.extend(super::results::find_damaged(self.store()).await);
             Ok(all)
         })

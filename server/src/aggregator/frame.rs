@@ -218,7 +218,9 @@ async fn drive<M: ServedMachine>(aggregator: &SharedAggregator, job: Hash) -> Re
         }
         if finished && !erased {
             M::keep_outcome(aggregator, &job).await;
-            erase(aggregator, &job).await?;
+            if !aggregator.shares_files(&job).await? {
+                erase(aggregator, &job).await?;
+            }
             erased = true;
         }
         // Authorities are still asked what became of the attempt in which the job ended.
@@ -283,9 +285,12 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
     let (live, has_histograms) = M::driver(aggregator).read(job, look).await?;
     listed.retain(|(.., label)| !live.contains(label));
     let over: HashSet<Label> = listed.iter().map(|(.., label)| *label).collect();
+    let owns_files = !aggregator.shares_files(job).await?;
     for label in over {
         for space in [uploads_space(job, &label), key_space(job, &label)] {
-            store.blobs().delete_namespace(&space).await?;
+            if owns_files {
+                store.blobs().delete_namespace(&space).await?;
+            }
             aggregator.at_hand.forget(&space);
         }
     }
@@ -311,7 +316,7 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
 }
 
 /// Erases all ciphertexts, keys, shares and states of a job that is over; its sums stay.
-async fn erase(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
+pub(super) async fn erase(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = aggregator.store();
     aggregator.at_hand.forget(&job.to_string());
     aggregator.spent_uploads.forget(job);

@@ -294,6 +294,7 @@ pub(super) async fn erase(aggregator: &Aggregator, job: &Hash, rows: Batch) -> A
         let why = "the job has not ended; cancel it first, or wait until it ends";
         return Err(Rejection::new(Code::WrongState, why).into());
     }
+    aggregator.check_own_files(job).await?;
     let mut unanswered = last.unanswered.clone();
     if unanswered.is_empty() && matches!(aggregator.of(job).await?, MachineKind::Rounds) {
         unanswered.extend(endings::tell(aggregator, job).await?);

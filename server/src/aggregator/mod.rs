@@ -20,6 +20,7 @@ mod frame;
 mod jobs;
 mod key_posts;
 mod kinds;
+mod lost_files;
 mod offers;
 mod opening;
 mod operations;
@@ -164,9 +165,9 @@ pub(crate) struct Aggregator {
     stopping: watch::Sender<bool>,
 }
 
+pub(crate) use lost_files::find_lost_file;
 pub(crate) use page_query::PageQuery;
 pub(crate) use result_entry::ResultEntry;
-pub(crate) use results::find_lost_sum;
 
 pub(crate) type SharedAggregator = Arc<Aggregator>;
 
@@ -462,7 +463,7 @@ fn router(aggregator: &SharedAggregator, is_log_public: bool) -> Router {
         .merge(log_routes::routes(guard, &aggregator.log, is_log_public))
         .merge(console::pages(aggregator))
         .merge(token_routes(guard))
-        .merge(openapi::routes(guard, operations::list()))
+        .merge(openapi::routes(guard, operations::list))
         .layer(from_fn_with_state(Arc::clone(aggregator), wrap_route))
 }
 

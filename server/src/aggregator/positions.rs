@@ -6,24 +6,29 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use axum::extract::Request;
-use axum::http::Method;
+use axum::http::{Method, StatusCode};
 use futures_util::future::join_all;
 use quorate_protocols::internal::PositionAnswer;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::decode;
-use quorate_runtime::internal::{PositionCounter, is_behind};
+use quorate_runtime::internal::{PendingExchange, PositionCounter, is_behind, skip_lost_positions};
 use quorate_runtime::store::Batch;
+use quorate_service::http::problem::Answer;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::Aggregator;
 use super::authorities::{FIRST_DELAY, MAX_DELAY, PinnedEndpoint};
-use super::cosigning::{MAX_COSIGNED_BYTES, TIMEOUT, post};
+use super::cosigning::{TIMEOUT, post};
 use super::records::{AUTHORITY, HELD_CHECKPOINT};
 
-/// The time between two exchanges while nothing is withdrawn.
-const INTERVAL: Duration = Duration::from_secs(300);
+/// The time between two exchanges while nothing is withdrawn. An authority cannot call its peers,
+/// so its own revocations wait that long for one.
+const INTERVAL: Duration = Duration::from_secs(30);
+/// The longest checkpoint whose header proxies accept.
+const MAX_CHECKPOINT_BYTES: usize = 3000;
 
 /// What the routes tell the task that exchanges positions.
 #[derive(Default)]
@@ -42,14 +47,26 @@ async fn exchange(
     let (store, holder) = (aggregator.store(), &authority.info.name);
     let counter = PositionCounter { store, keys: aggregator.log.keys(), holder };
     let route = (authority, "positions");
-    // Requests carry no token before this, and their rejection would pass for an earlier version.
-    timeout(TIMEOUT, aggregator.authorities.meet_one(&authority.url)).await??;
     let held = store.get_record(HELD_CHECKPOINT, holder.as_str()).await?;
     let held = held.and_then(|note| String::from_utf8(note).ok());
+    held.iter().for_each(|note| aggregator.authorities.hold_position(&authority.url, note));
+    // Requests carry no token before this, and a recovered authority has new keys.
+    timeout(TIMEOUT, aggregator.authorities.meet_one(&authority.url)).await??;
     let query = counter.ask(Vec::from_iter(held.clone()));
-    let Some(answer) = post(aggregator, route, query).await? else { return Ok(()) };
-    let answer: PositionAnswer = decode(&answer)?;
-    let behind = counter.compare(&answer).await?;
+    let (answer, keeps_positions) = match post(aggregator, route, query).await? {
+        Ok(answer) => (decode(&answer)?, true),
+        // An earlier version lacks the route.
+        Err(StatusCode::NOT_FOUND) => (PositionAnswer { position: None, checkpoint: None }, false),
+        Err(status) => bail!("it answered {status}"),
+    };
+    // This precedes the comparison, because another exchange may settle the move meanwhile.
+    let is_suspended = PendingExchange::Move.read(store).await?.is_some();
+    let mut behind = counter.compare(&answer).await?;
+    let is_unknown = answer.find_own(&counter.keys.verify_key(), holder).is_none();
+    if is_suspended && (is_unknown || behind.take_if(|_| !aggregator.guard.is_open()).is_some()) {
+        // The store has already reacted, and now waits for its operator.
+        store.commit(skip_lost_positions()).await?;
+    }
     // Another replica may have noticed it first.
     if behind.is_some() || is_behind(store).await? {
         aggregator.positions.must_stop.store(true, Ordering::SeqCst);
@@ -58,16 +75,18 @@ async fn exchange(
             // Only a closed service leaves positions, but the copy may be older than its first token.
             store.commit(aggregator.guard.close(behind.mark_restored())).await?;
         }
-        anyhow::bail!("it holds a later position");
+        bail!("it holds a later position");
     }
-    let is_new = |note: &String| note.len() <= MAX_COSIGNED_BYTES && Some(note) != held.as_ref();
+    let is_new = |note: &String| note.len() <= MAX_CHECKPOINT_BYTES && Some(note) != held.as_ref();
     if let Some(note) = answer.checkpoint.filter(is_new) {
+        aggregator.authorities.hold_position(&authority.url, &note);
         store
             .commit(Batch::new().put_record(HELD_CHECKPOINT, holder.as_str(), note.into_bytes()))
             .await?;
     }
-    if advances {
-        post(aggregator, route, counter.advance().await?).await?;
+    if advances && keeps_positions {
+        let kept = post(aggregator, route, counter.advance().await?).await?;
+        kept.map_err(|status| anyhow!("it answered {status}"))?;
     }
     Ok(())
 }
@@ -97,8 +116,20 @@ pub(super) fn is_withdrawal(request: &Request) -> bool {
 /// Leaves a new position with every authority. One that is away gets it later.
 pub(super) async fn announce(aggregator: &Aggregator) {
     if !aggregator.guard.is_open() && exchange_all(aggregator, true).await.contains(&false) {
+        let pending = PendingExchange::Announcement.begin(Vec::new());
+        if let Err(error) = aggregator.store().commit(pending).await {
+            tracing::warn!(%error, "a restart would forget that an authority lacks a position");
+        }
         aggregator.positions.missed.notify_one();
     }
+}
+
+/// Settles what was pending, after every authority has answered.
+async fn settle(aggregator: &Aggregator, has_advanced: bool) -> Answer<()> {
+    if has_advanced {
+        aggregator.store().commit(PendingExchange::Announcement.end()).await?;
+    }
+    aggregator.guard.confirm_move().await
 }
 
 /// Exchanges positions until the store proves to be behind, and returns the error to stop with.
@@ -106,24 +137,29 @@ pub(super) async fn keep(aggregator: &Aggregator) -> anyhow::Error {
     let PositionSignals { missed, must_stop } = &aggregator.positions;
     // A store that has met no authority has left no position. One at a new address is pinned anew.
     let is_new = aggregator.store().list_keys(AUTHORITY, "").await.is_ok_and(|met| met.is_empty());
-    let (mut advances, mut delay) = (false, FIRST_DELAY);
+    let pending = PendingExchange::Announcement.read(aggregator.store()).await;
+    let (mut advances, mut delay) = (!matches!(pending, Ok(None)), FIRST_DELAY);
     loop {
-        let lacks_pin = !is_new && aggregator.authorities.all().is_err();
+        let has_pins = aggregator.authorities.all().is_ok();
         let answered = exchange_all(aggregator, advances).await;
         if must_stop.load(Ordering::SeqCst) {
-            return anyhow::anyhow!(
+            return anyhow!(
                 "{}: an authority holds a later position than this store, so the store is an older \
                  copy; stop any other copy, start the aggregator again, and review the suspended \
                  tokens and jobs with `quorate doctor --store DIR`",
                 Code::StoreRolledBack
             );
         }
+        let is_settled = match has_pins && !answered.is_empty() {
+            true => !answered.contains(&false) && settle(aggregator, advances).await.is_ok(),
+            false => is_new && !advances,
+        };
         if is_new || answered.contains(&true) {
             aggregator.guard.set_confirmed(true);
         }
-        let wait = match lacks_pin || answered.contains(&false) {
-            true => delay,
-            false => {
+        let wait = match is_settled {
+            false => delay,
+            true => {
                 (advances, delay) = (false, FIRST_DELAY);
                 INTERVAL
             }

@@ -14,8 +14,7 @@ use quorate_protocols::stored::{self, Record};
 use quorate_protocols::wire::{Signed, decode};
 use quorate_runtime::api::Finding;
 use quorate_runtime::blob::{Blob, BlobError, BlobReader, WithChunks};
-use quorate_runtime::internal::read_page;
-use quorate_runtime::store::{Blobs, Store, StoreError};
+use quorate_runtime::store::{Store, StoreError};
 use quorate_service::driver::{Driver, Failure};
 use quorate_service::http::Problem;
 use quorate_service::http::blob::download_response;
@@ -128,33 +127,6 @@ async fn read_last_chunks(store: &Store) -> Answer<Option<Finding>> {
         }
     }
     Ok(None)
-}
-
-/// Reads all sums in the copy of a store, and describes the first one that is missing or damaged.
-pub(crate) async fn find_lost_sum(copy: &std::path::Path) -> Result<Option<String>, StoreError> {
-    let (blobs, mut last) = (Blobs::open(copy.join("blobs")).await?, String::new());
-    loop {
-        let page = read_page(copy, RESULT, &last).await?;
-        for (key, record) in &page {
-            let (job, round) = key.split_once('/').ok_or(StoreError::BadNumber)?;
-            let (Ok(job), Ok(round), Ok(blob)) =
-                (routes::job_id(job), round.parse(), Blob::from_record(record))
-            else {
-                return Err(StoreError::BadNumber);
-            };
-            let sum = BlobReader::new(&blobs, &result_space(&job, round), blob);
-            for index in 0..sum.bulk().leaves().len() as u64 {
-                if let Err(error) = sum.chunk(index).await {
-                    return Ok(Some(format!(
-                        "the sum of round {round} of job {job} is missing or damaged ({error}); restore the folder blobs/{job} \
-                         from an earlier backup, or delete the job"
-                    )));
-                }
-            }
-        }
-        let Some((key, _)) = page.last() else { return Ok(None) };
-        last.clone_from(key);
-    }
 }
 
 /// Returns a sum that a caller asks for, which delays the erasure of the job's sums.

@@ -201,7 +201,9 @@ async fn erase_if_read(
         Ok(last) => {
             let (label, members) = last.context("no result is stored")?;
             let can_take_model = !tags::lacks_model_tag(store, job, &label).await?;
-            if !readers.are_done(job, finished, &members, can_take_model) {
+            if !readers.are_done(job, finished, &members, can_take_model)
+                || aggregator.shares_files(job).await?
+            {
                 return Ok(false);
             }
             erase(aggregator, job, bytes, done).await?;

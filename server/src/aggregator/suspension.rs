@@ -1,4 +1,6 @@
 //! Suspends the unfinished jobs of a restored store, because the copy does not know which jobs were cancelled later.
+//!
+//! A restored shared store also erases no file of its ended jobs, because the original database may still use the bucket.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,15 +21,19 @@ use quorate_service::routes;
 use serde_json::json;
 
 use super::records::SUSPENDED_JOB;
-use super::{Aggregator, SharedAggregator};
+use super::{Aggregator, SharedAggregator, frame, jobs};
 
 /// How often a suspended job checks whether it was resumed or cancelled.
 const CHECK: Duration = Duration::from_secs(1);
+const SHARED_FILES: &str = "the database was restored or copied, so it erases no earlier job, whose files the original \
+    database may still need";
+const SHARED_FILES_REMEDY: &str =
+    "if no other database uses this bucket, run `quorate store resume --ended --store DIR`";
 
 /// Returns the jobs that may be suspended. An open service suspends none, because every caller can create any job there.
 pub(super) async fn load(guard: &AccessGuard) -> Result<BTreeSet<Hash>, StoreError> {
     let jobs = guard.store().list_keys(SUSPENDED_JOB, "").await?;
-    if guard.is_open() && !jobs.is_empty() {
+    if guard.is_open() && !jobs.is_empty() && !guard.store().is_shared() {
         guard.store().commit(Batch::new().del_records(SUSPENDED_JOB, "")).await?;
         return Ok(BTreeSet::new());
     }
@@ -35,11 +41,36 @@ pub(super) async fn load(guard: &AccessGuard) -> Result<BTreeSet<Hash>, StoreErr
 }
 
 impl Aggregator {
+    /// Returns whether a job comes from a copy, and the operator has not resumed it.
+    async fn is_inherited(&self, job: &Hash) -> Result<bool, StoreError> {
+        Ok(self.restored.contains(job)
+            && self.store().get_record(SUSPENDED_JOB, &job.to_string()).await?.is_some())
+    }
+
+    /// Returns whether another database may need the files of a job.
+    pub(super) async fn shares_files(&self, job: &Hash) -> Result<bool, StoreError> {
+        Ok(self.store().is_shared() && self.is_inherited(job).await?)
+    }
+
+    /// Fails if another database may need the files of a job.
+    pub(super) async fn check_own_files(&self, job: &Hash) -> Answer<()> {
+        if self.shares_files(job).await? {
+            let why = format!("{SHARED_FILES}; {SHARED_FILES_REMEDY}");
+            return Err(Problem::new(StatusCode::CONFLICT, "BUCKET_SHARED", why));
+        }
+        Ok(())
+    }
+
+    /// Returns a finding if the files of some jobs cannot be erased.
+    pub(super) async fn find_shared_files(&self) -> Result<Option<Finding>, StoreError> {
+        let store = self.store();
+        let has_any = store.is_shared() && !store.list_keys(SUSPENDED_JOB, "").await?.is_empty();
+        Ok(has_any.then(|| Finding::advice("BUCKET_SHARED", SHARED_FILES, SHARED_FILES_REMEDY)))
+    }
+
     /// Returns whether a job is unfinished and waits for the operator.
     pub(super) async fn is_suspended(&self, job: &Hash) -> Result<bool, Failure> {
-        if !self.restored.contains(job)
-            || self.store().get_record(SUSPENDED_JOB, &job.to_string()).await?.is_none()
-        {
+        if self.guard.is_open() || !self.is_inherited(job).await? {
             return Ok(false);
         }
         Ok(self.of(job).await?.standing(self, job).await?.status.outcome.is_none())
@@ -102,7 +133,11 @@ pub(super) async fn resume(
     Path(job): Path<String>,
 ) -> Answer<StatusCode> {
     let job = routes::job_id(&job)?;
-    if aggregator.is_suspended(&job).await? {
+    let is_suspended = aggregator.is_suspended(&job).await?;
+    if is_suspended || aggregator.shares_files(&job).await? {
+        if jobs::ended_ms(&aggregator, &job).await?.is_some() {
+            frame::erase(&aggregator, &job).await?;
+        }
         let event = act(&aggregator.guard, &principal, "job.resumed", json!({}));
         let batch = Batch::new().del_record(SUSPENDED_JOB, &job.to_string());
         aggregator

@@ -136,11 +136,14 @@ impl StoppedStoreArgs {
 #[derive(Debug, Args)]
 pub(super) struct StoreResumeArgs {
     /// Ids of the jobs, or prefixes of the ids.
-    #[arg(value_parser = id_in, value_name = "JOB", required_unless_present = "all")]
+    #[arg(value_parser = id_in, value_name = "JOB", required_unless_present_any = ["all", "ended"])]
     jobs: Vec<String>,
     /// All unfinished jobs, for a store that was moved and has missed no cancellation.
     #[arg(long, conflicts_with = "jobs")]
     all: bool,
+    /// Let a restored shared store erase its ended jobs again. No other database may use the bucket.
+    #[arg(long)]
+    ended: bool,
     #[command(flatten)]
     operator: Operator,
 }
@@ -210,6 +213,15 @@ async fn resume(args: &StoreResumeArgs) -> anyhow::Result<()> {
             say!("job {} continues", short(&status.job));
         }
     }
+    let mut after = args.ended.then(String::new);
+    while let Some(query) = after {
+        let page: Vec<JobStatus> = service.json(&format!("/v1/jobs?limit=100{query}")).await?;
+        for status in page.iter().filter(|status| status.outcome.is_some()) {
+            service.post_only(&format!("/v1/jobs/{}/resume", status.job), Vec::new()).await?;
+            say!("job {} can be erased", short(&status.job));
+        }
+        after = page.last().map(|last| format!("&after={}", last.job));
+    }
     Ok(())
 }
 
@@ -250,7 +262,7 @@ async fn mark_restored(args: &StoppedStoreArgs) -> anyhow::Result<()> {
          store resume JOB...` for the others"
     );
     if !args.shared.is_given()
-        && let Some(lost) = crate::aggregator::find_lost_sum(&args.store).await?
+        && let Some(lost) = crate::aggregator::find_lost_file(&args.store).await?
     {
         bail!("the restored store is incomplete, because {lost}");
     }
@@ -312,7 +324,7 @@ async fn backup(args: &StoreBackupArgs) -> anyhow::Result<()> {
     }
     let copied = folder::copy(&args.store, &args.out).await;
     copied.with_context(|| format!("cannot write the copy {}", args.out.display()))?;
-    if let Some(lost) = crate::aggregator::find_lost_sum(&args.out).await? {
+    if let Some(lost) = crate::aggregator::find_lost_file(&args.out).await? {
         // The rest may be worth keeping, but no script may take it for the backup.
         let kept = args.out.with_added_extension(format!("incomplete-{}", now_ms()));
         std::fs::rename(&args.out, &kept)?;

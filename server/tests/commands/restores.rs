@@ -4,6 +4,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
 
 use quorate_authority::encrypted;
+use quorate_client::api::Hex32;
+use quorate_client::party::{Party, PartyConfig};
 use quorate_runtime::internal::StoreSnapshot;
 
 use super::{ChildProcess, ProcessDeployment, quorate, text};
@@ -105,17 +107,68 @@ async fn an_aggregator_makes_one_backup_at_a_time_and_of_limited_size() {
     assert!(!running.dir().exists() && !world.path("agg.age").exists());
 }
 
-#[test]
-fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
-    let mut world = ProcessDeployment::start();
+/// Returns a job of two parties whose vectors need files, and such a vector.
+fn create_long_sum(world: &ProcessDeployment) -> (String, std::path::PathBuf) {
     world.create("ready", 2, 1);
     world.write(
         "long.toml",
         "title = 'long'\nmax_parties = 2\nquorum = 2\n[sum]\ndim = 140000\nmax_abs = 9\n",
     );
     let (job, data) = (world.run("job create long.toml"), "1,".repeat(139_999) + "1\n");
-    let (job, data) = (job.trim(), world.write("d.csv", &data));
-    let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", job]));
+    (job.trim().to_owned(), world.write("d.csv", &data))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_needs_the_uploads_of_a_running_job() {
+    let world = ProcessDeployment::start();
+    let (job, data) = create_long_sum(&world);
+    let config = PartyConfig::new("late", &world.aggregator, world.path("late")).unwrap();
+    let late = Party::connect(config.authority(&world.authority)).await.unwrap();
+    late.enter(job.parse::<Hex32>().unwrap().into()).await.unwrap();
+    let _party = world.spawn("a", &data, &["--job", &job]);
+    world.until(|| world.said("a", "submitted"));
+    world.run("store backup --store agg --out whole");
+    run_shell(&world, "rm -r agg/blobs/*/up");
+    let said = world.fail("store backup --store agg --out copy");
+    assert!(said.contains(&format!("`upload` of job {job} is missing")), "{said}");
+    world.run(&format!("job cancel {job}"));
+    world.run("store backup --store agg --out copy");
+}
+
+#[test]
+fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
+    let mut world = ProcessDeployment::start();
+    let job = world.create("waiting", 2, 1);
+    ["anna", "bert"].iter().for_each(|name| create(&world, name, "--store agg"));
+    world.kill("agg");
+    run_shell(&world, "cp -a agg moved; cp -a agg old");
+    world.resume("agg", "--store moved");
+    assert!(!world.run(&format!("job show {job} --token anna")).contains("suspended"));
+
+    // The authority gets this position only after the aggregator's restart.
+    world.kill("auth-1");
+    world.run("token revoke anna --store moved");
+    world.kill("agg");
+    world.resume("auth-1", "--store auth-1");
+    world.resume("agg", "--store moved");
+    assert!(!is_suspended(&world, "bert"));
+    world.kill("agg");
+    world.resume("agg", "--store old");
+    assert!(is_suspended(&world, "anna") && is_suspended(&world, "bert"));
+
+    world.run("token revoke bert --store old");
+    world.kill("agg");
+    run_shell(&world, "cp -a old again");
+    world.resume("agg", "--store again");
+    assert!(is_suspended(&world, "anna"), "a move ends no earlier suspension");
+    assert!(world.run(&format!("job show {job} --store again")).contains("suspended"));
+}
+
+#[test]
+fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
+    let mut world = ProcessDeployment::start();
+    let (job, data) = create_long_sum(&world);
+    let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
     assert!(parties.iter_mut().all(ChildProcess::ends));
     world.run("store backup --store agg --out whole");
     world.kill("agg");
@@ -315,6 +368,39 @@ mod external {
         assert!(report.contains("bank-3 (2 of 2 sums)"), "{report}");
         world.fail(&format!("verify logs --policy policy.txt --job {before}"));
         world.run("verify logs earlier.json --policy policy.txt");
+    }
+
+    #[test]
+    fn a_copied_database_erases_no_sum_until_it_owns_the_bucket() {
+        let (mut world, bucket, server) =
+            (ProcessDeployment::start(), Bucket::start(), Postgres::start());
+        let (live, copy) = (server.database(), server.database());
+        let (job, data) = create_long_sum(&world);
+        let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));
+        assert!(parties.iter_mut().all(ChildProcess::ends));
+        let result = world.run(&format!("job result {job}"));
+        world.kill("agg");
+        assert!(start_shared(&world, "store copy", (&live, &bucket)).ends());
+        run_shell(&world, &format!("pg_dump -d '{live}' | psql -Xq -d '{copy}' >/dev/null"));
+        let address = world.aggregator.trim_start_matches("http://");
+        let serve = format!("aggregator --listen {address} --authority {}", world.authority);
+        let delete = format!("job delete {job} --yes");
+        let start = |database| {
+            run_shell(&world, "rm -r agg");
+            start_shared(&world, &serve, (database, &bucket))
+        };
+        let running = start(&copy);
+        world.run("store resume --all --store agg");
+        assert!(world.fail(&delete).contains("store resume --ended"));
+        assert!(world.run("doctor --store agg").contains("BUCKET_SHARED"));
+        drop(running);
+        let running = start(&live);
+        assert_eq!(world.run(&format!("job result {job}")), result);
+        drop(running);
+        let _running = start(&copy);
+        world.run("store resume --ended --store agg");
+        assert!(!world.run("doctor --store agg").contains("BUCKET_SHARED"));
+        world.run(&delete);
     }
 
     #[test]

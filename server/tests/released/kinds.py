@@ -1,10 +1,11 @@
-"""Fails if the sources have a kind of stored record or machine that no fixture in this folder has."""
+"""Fails if the sources have a kind of stored record or machine without a fixture or a fate in a restore."""
 
 import re
 import sqlite3
 import sys
 import tarfile
 import tempfile
+import tomllib
 from contextlib import closing
 from pathlib import Path
 
@@ -35,9 +36,9 @@ def read_sources(crate: str) -> list[str]:
     return [re.split(r"#\[cfg\(.*test.*\nmod \w+ \{", file.read_text())[0] for file in files]
 
 
-def list_declared_kinds() -> set[str]:
+def list_declared_kinds(crates: list[str]) -> set[str]:
     """Returns the constants that their name or comment calls a kind, or that a write uses as one."""
-    texts = [text for crate in CRATES for text in read_sources(crate)]
+    texts = [text for crate in crates for text in read_sources(crate)]
     constants = [CONSTANT.findall(text) for text in texts]
     public = [
         (name, value) for here in constants for _, is_public, name, value in here if is_public
@@ -76,13 +77,17 @@ def list_fixture_kinds(fixture: Path) -> set[str]:
 
 
 def main() -> None:
-    declared = list_declared_kinds()
+    declared = list_declared_kinds(CRATES)
+    restored = list_declared_kinds([crate for crate in CRATES if crate != "server/authority"])
+    fates = tomllib.loads((FOLDER / "restored.toml").read_text()).values()
+    judged = {kind for table in fates for kinds in table.values() for kind in kinds}
     stored = set().union(*map(list_fixture_kinds, FOLDER.glob("*.tar.gz")))
     exempt = {kind for kinds in EXEMPT.values() for kind in kinds}
     print(f"{len(declared)} kinds, of which {len(declared & stored)} have a fixture")
     faults = {
         "no fixture has these kinds": declared - stored - exempt,
-        "the sources no longer declare these kinds": (stored | exempt) - declared,
+        "the sources no longer declare these kinds": (stored | exempt | judged) - declared,
+        "restored.toml does not say whether these kinds survive": restored - judged,
         "these kinds have a fixture, and need no exemption": stored & exempt,
     }
     lines = [f"{fault}: {', '.join(sorted(kinds))}" for fault, kinds in faults.items() if kinds]

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use axum::http::HeaderMap;
 use quorate_protocols::rejection::{Code, Rejection};
 
 use super::tokens::CallerRole;
-use super::{AccessGuard, OPERATOR, Principal};
+use super::{AccessGuard, AuthenticatedCaller, OPERATOR, Principal};
+use crate::http::problem::Answer;
 
 /// How long a request waits for the confirmation.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -23,16 +25,27 @@ impl AccessGuard {
         }
     }
 
-    /// Fails for a token that may have been revoked. The operator at the store and the metrics pass,
-    /// because they are needed to find the fault.
-    pub(super) async fn check_confirmed(&self, principal: &Principal) -> Result<(), Rejection> {
-        let Principal::Holder { name, role } = principal else { return Ok(()) };
-        if name == OPERATOR || *role == CallerRole::Metrics {
-            return Ok(());
+    /// Authenticates a caller, but fails for a token that may have been revoked. The operator at the
+    /// store and the metrics pass, because they are needed to find the fault.
+    pub(super) async fn authenticate_confirmed(
+        &self,
+        headers: &HeaderMap,
+    ) -> Answer<Option<AuthenticatedCaller>> {
+        if !*self.is_confirmed.borrow() {
+            let early = self.authenticate(headers).await;
+            match &early {
+                Ok(Some((Principal::Holder { name, role }, _)))
+                    if name != OPERATOR && *role != CallerRole::Metrics => {}
+                // After a move, the confirmation ends the suspension.
+                Err(problem) if problem.code() == "TOKEN_SUSPENDED" => {}
+                _ => return early,
+            }
+            if tokio::time::timeout(PATIENCE, self.wait_for_confirmation()).await.is_err() {
+                let why = "no authority has confirmed the aggregator's store since it started, so this \
+                           token may have been revoked; ask the operator to run `quorate doctor --store DIR`";
+                return early.and(Err(Rejection::new(Code::Unavailable, why).into()));
+            }
         }
-        let why = "no authority has answered since the aggregator started, so it cannot tell whether \
-                   this token was revoked; ask the operator to run `quorate doctor --store DIR`";
-        let confirmed = tokio::time::timeout(PATIENCE, self.wait_for_confirmation()).await;
-        confirmed.map_err(|_| Rejection::new(Code::Unavailable, why))
+        self.authenticate(headers).await
     }
 }

@@ -53,7 +53,7 @@ pub use invitations::{Granted, Invitations};
 pub use oidc::{ClientSecret, OidcSettings};
 pub use oidc::{LoginProvider, Returned, is_person, revoke_all_logins};
 use passthrough::Passthrough;
-pub use revocation::{NO_REVOCATIONS, REVOCATIONS_HEADER};
+pub use revocation::{NO_REVOCATIONS, POSITION_HEADER, REVOCATIONS_HEADER};
 pub(crate) use tokens::PersonQuery;
 use tokens::{ApiToken, CallerRole};
 pub use tokens::{act, role_name, routes as token_routes, suspend_all as suspend_tokens};

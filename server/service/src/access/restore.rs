@@ -1,15 +1,21 @@
 //! Suspends the credentials in a store that was restored from a copy, because the copy does not know of later revocations.
 //!
-//! Parties and services keep their keys. An aggregator's jobs are suspended in the same commit.
+//! Parties and services keep their keys. An aggregator's jobs are suspended in the same commit. If its
+//! authorities then prove that it has only moved, its tokens and jobs return without a review.
 
-use quorate_protocols::wire::Name;
+use std::collections::BTreeSet;
+
+use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_runtime::caller::Subject;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::skip_lost_positions;
+use quorate_runtime::internal::{PendingExchange, is_declared_restored, skip_lost_positions};
 use quorate_runtime::invitations::ServiceKind;
 use quorate_runtime::store::{AuditRecord, Batch, NewStoreLocation, Store, StoreError};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{Invitations, SECRET, oidc, tokens};
+use super::{AccessGuard, Invitations, Principal, SECRET, oidc, tokens};
+use crate::http::problem::Answer;
 use crate::records::{ROUNDS_JOB, SUSPENDED_JOB, VERTICAL_JOB};
 
 /// The operator's next step while tokens are suspended.
@@ -63,7 +69,7 @@ async fn record_location(
                  the authority and run `quorate authority recover --store DIR`"
             );
         } else {
-            batch = batch.and(suspend_jobs(store).await?).and(skip_lost_positions());
+            batch = batch.and(suspend_jobs(store).await?);
             tracing::warn!(
                 "the store may also lack later cancellations; `quorate doctor` lists the jobs that wait for `quorate store resume`"
             );
@@ -76,13 +82,48 @@ async fn record_location(
     }
 }
 
-/// Returns the writes that suspend all jobs. They have no effect on jobs that have ended.
-async fn suspend_jobs(store: &Store) -> Result<Batch, StoreError> {
-    let mut batch = Batch::new();
-    for kind in [ROUNDS_JOB, VERTICAL_JOB] {
-        for job in store.list_machines(kind).await? {
-            batch = batch.put_record(SUSPENDED_JOB, &job, Vec::new());
-        }
+/// The tokens and jobs that only the latest change of location has suspended.
+#[derive(Serialize, Deserialize)]
+struct MoveSuspensions {
+    tokens: Vec<Name>,
+    jobs: Vec<String>,
+}
+
+/// Returns the writes that suspend all jobs, and that let the authorities decide about a possible move.
+async fn suspend_jobs(store: &Store) -> anyhow::Result<Batch> {
+    let earlier = BTreeSet::from_iter(store.list_keys(SUSPENDED_JOB, "").await?);
+    let mut jobs = store.list_machines(ROUNDS_JOB).await?;
+    jobs.extend(store.list_machines(VERTICAL_JOB).await?);
+    jobs.retain(|job| !earlier.contains(job));
+    let suspend = |batch: Batch, job: &String| batch.put_record(SUSPENDED_JOB, job, Vec::new());
+    let batch = jobs.iter().fold(Batch::new(), suspend);
+    if store.is_shared() || is_declared_restored(store).await? {
+        return Ok(batch.and(skip_lost_positions()));
     }
-    Ok(batch)
+    let valid = tokens::load(store).await?.into_values().filter(|token| !token.is_suspended);
+    let tokens = valid.map(|token| token.name).collect();
+    Ok(batch.and(PendingExchange::Move.begin(encode(&MoveSuspensions { tokens, jobs }))))
+}
+
+impl AccessGuard {
+    /// Ends the suspensions of a pending move. Every authority must have returned a position that the
+    /// store contains.
+    pub async fn confirm_move(&self) -> Answer<()> {
+        let Some(record) = PendingExchange::Move.read(&self.store).await? else { return Ok(()) };
+        let MoveSuspensions { tokens, jobs } = decode_own(&record)?;
+        let by = Principal::Peer(Subject::Aggregator);
+        for name in tokens {
+            match self.keep_token(name.as_str(), &by).await {
+                // The operator has revoked it meanwhile.
+                Err(problem) if problem.code() == "NOT_FOUND" => {}
+                done => done?,
+            }
+        }
+        let resume = |batch: Batch, job: &String| batch.del_record(SUSPENDED_JOB, job);
+        self.store.commit(jobs.iter().fold(PendingExchange::Move.end(), resume)).await?;
+        tracing::info!(
+            "the store has all positions of the authorities, so this move needs no review"
+        );
+        Ok(())
+    }
 }

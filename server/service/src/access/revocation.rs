@@ -21,6 +21,8 @@ use crate::http::Problem;
 pub const REVOCATIONS_HEADER: &str = "quorate-revocations";
 /// Value of [`REVOCATIONS_HEADER`] while no party is removed or has replaced its keys.
 pub const NO_REVOCATIONS: &str = "0";
+/// Header of the aggregator's requests about jobs: its newest checkpoint of the authority, in hexadecimal.
+pub const POSITION_HEADER: &str = "quorate-position";
 
 /// How often the credential of a waiting request is checked.
 const CHECK: Duration = Duration::from_secs(1);

@@ -150,7 +150,7 @@ pub(super) async fn allowed(
     if guard.is_open() {
         return Ok((Principal::Anyone, None));
     }
-    let Some((principal, key)) = guard.authenticate(&headers).await? else {
+    let Some((principal, key)) = guard.authenticate_confirmed(&headers).await? else {
         let why = format!(
             "access is limited to {}; pass a token (`quorate token create`, then --token FILE), or join with an invitation \
              (`quorate join`)",
@@ -158,7 +158,6 @@ pub(super) async fn allowed(
         );
         return Err(Problem::new(StatusCode::UNAUTHORIZED, "UNAUTHENTICATED", why));
     };
-    guard.check_confirmed(&principal).await?;
     let param = |name: &str| params.iter().find(|(own, _)| *own == name).map(|(_, value)| value);
     for right in rights {
         let holds = match (right, &principal) {

@@ -152,6 +152,24 @@ impl AccessGuard {
         })
     }
 
+    /// Ends the suspension of a token. Does nothing if the token is not suspended.
+    pub(super) async fn keep_token(&self, name: &str, by: &Principal) -> Answer<()> {
+        // Without the lock, this write could undo a concurrent revocation.
+        let _one_at_a_time = self.naming.lock().await;
+        let turn = self.store.turn("tokens").await?;
+        let (digest, token) = self.find_token(name).await?;
+        if token.is_suspended {
+            let token = ApiToken { is_suspended: false, ..token };
+            let record = serde_json::to_vec(&token).map_err(|error| Problem::internal(&error))?;
+            let batch = Batch::new().put_record(TOKEN, &hex::encode(digest), record);
+            let event = act(self, by, "token.kept", json!({ "name": name }));
+            self.store.commit(batch.fact(event)).await?;
+            self.tokens.write().unwrap_or_else(PoisonError::into_inner).insert(digest, token);
+        }
+        turn.end().await;
+        Ok(())
+    }
+
     /// Returns the origin of the latest token of each name, including revoked tokens.
     async fn token_origins(&self) -> Answer<BTreeMap<String, TokenOrigin>> {
         let mut origins = load_origins(&self.store).await?;
@@ -414,25 +432,12 @@ async fn revoke(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Ends the suspension of a token. Does nothing if the token is not suspended.
 async fn keep(
     State(guard): State<Arc<AccessGuard>>,
     Extension(principal): Extension<Principal>,
     Path(name): Path<String>,
 ) -> Answer<StatusCode> {
-    // Without the lock, this write could undo a concurrent revocation.
-    let _one_at_a_time = guard.naming.lock().await;
-    let turn = guard.store.turn("tokens").await?;
-    let (digest, token) = guard.find_token(&name).await?;
-    if token.is_suspended {
-        let token = ApiToken { is_suspended: false, ..token };
-        let record = serde_json::to_vec(&token).map_err(|error| Problem::internal(&error))?;
-        let batch = Batch::new().put_record(TOKEN, &hex::encode(digest), record);
-        let event = act(&guard, &principal, "token.kept", json!({ "name": name }));
-        guard.store.commit(batch.fact(event)).await?;
-        guard.tokens.write().unwrap_or_else(PoisonError::into_inner).insert(digest, token);
-    }
-    turn.end().await;
+    guard.keep_token(&name, &principal).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

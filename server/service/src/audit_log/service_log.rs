@@ -1,12 +1,12 @@
 //! Keeps the Merkle tree over a service's audit events, signs its checkpoints, and proves its entries.
 //!
-//! No step of a job calls this module. The store writes each entry with its event, and the tree catches up when somebody asks.
+//! The store writes each entry with its event, and the tree catches up when somebody asks.
 //! A checkpoint therefore covers only durable entries, and a crash cannot produce two checkpoints of the same size.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use quorate_protocols::checks::{Check, holds};
@@ -28,6 +28,7 @@ use serde_json::json;
 use tokio::sync::{Mutex, MutexGuard, watch};
 
 use super::redaction;
+use crate::access::POSITION_HEADER;
 use crate::http::Problem;
 
 /// The action of the event that starts a log.
@@ -62,6 +63,8 @@ pub struct ServiceLog {
     tree: Mutex<CachedTree>,
     /// A checkpoint that proves that the store was rolled back. The service stops once there is one.
     lost: watch::Sender<Option<LogCheckpoint>>,
+    /// The last header whose checkpoint has passed.
+    presented: Mutex<Vec<u8>>,
 }
 
 /// The upper levels of the tree, and some of its lowest tiles. The last tile is always among them.
@@ -153,7 +156,16 @@ impl ServiceLog {
     ) -> Result<Arc<Self>, StoreError> {
         let (prefix, tree) = (origin_prefix(tenant, name), Mutex::default());
         let (name, lost) = (name.clone(), watch::Sender::new(None));
-        let log = Self { store: store.clone(), name, prefix, keys, earlier, tree, lost };
+        let log = Self {
+            store: store.clone(),
+            name,
+            prefix,
+            keys,
+            earlier,
+            tree,
+            lost,
+            presented: Mutex::default(),
+        };
         if store.get_record(ROLLBACK, "").await?.is_some() {
             return Err(StoreError::RolledBack(store.dir().to_owned(), AUTHORITY_LOST.to_owned()));
         }
@@ -413,6 +425,17 @@ impl ServiceLog {
         let (mut tree, newest) = self.lock().await?;
         self.compare(&mut tree, &newest.checkpoint().origin, known).await?;
         Ok(newest)
+    }
+
+    /// As [`Self::check_known`], for the checkpoint that a request presents. The same one is checked once.
+    pub async fn check_presented(&self, headers: &HeaderMap) -> Result<(), Problem> {
+        let Some(header) = headers.get(POSITION_HEADER) else { return Ok(()) };
+        if *self.presented.lock().await != header.as_bytes() {
+            let note = hex::decode(header).ok().and_then(|note| String::from_utf8(note).ok());
+            self.check_known(note.as_slice()).await?;
+            *self.presented.lock().await = header.as_bytes().to_vec();
+        }
+        Ok(())
     }
 
     /// Returns a checkpoint for a party that cosigned the `known` ones, and a proof for the step in the audit event `event`.

@@ -6,9 +6,10 @@
 mod operations;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::Router;
+use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::MethodFilter;
 use quorate_runtime::api::{ServiceAnswer, ServiceFeatures};
@@ -27,9 +28,11 @@ pub use operations::shared;
 const ROUTES: &str = include_str!("../access/routes.txt");
 
 /// The route, for everybody.
-pub fn routes(guard: &Arc<AccessGuard>, operations: Vec<Operation>) -> Router {
-    let text = axum::body::Bytes::from(document(guard.service().kind, operations).to_string());
-    let answer = move || async move { ([(CONTENT_TYPE, "application/json")], text) };
+pub fn routes(guard: &Arc<AccessGuard>, list: fn() -> Vec<Operation>) -> Router {
+    let kind = guard.service().kind;
+    // Writing the document would take most of a service's start.
+    let text = Arc::new(LazyLock::new(move || Bytes::from(document(kind, list()).to_string())));
+    let answer = move || async move { ([(CONTENT_TYPE, "application/json")], Bytes::clone(&text)) };
     Routes::new(guard).on(MethodFilter::GET, "/v1/openapi.json", &[Right::Everyone], answer).done()
 }
 

@@ -91,7 +91,10 @@ fn no_check_can_be_removed_unnoticed() {
         assert_eq!(attack(), Ok(()), "{check:?}: the check did not come back");
     }
     assert!(survivors.is_empty(), "nothing notices the loss of {survivors:?}");
-    assert_eq!(sealed::LATER_CHECKS.map(|(check, _)| check), LaterCheck::ALL);
+    let [simulated @ .., LaterCheck::AcknowledgedCommit] = LaterCheck::ALL else {
+        panic!("only the tests of standbys find a mutant outside this simulation")
+    };
+    assert_eq!(sealed::LATER_CHECKS.map(|(check, _)| check), simulated);
     for (check, attack) in sealed::LATER_CHECKS {
         assert_eq!(attack(), Ok(()), "{check:?}: the attack succeeds with all checks on");
         check.disable();

@@ -1,11 +1,11 @@
 //! Stalls, kills and promotions of the authorities' PostgreSQL, which has a synchronous replica.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use quorate_server::demo::job::WatchedRound;
 use quorate_tests::Postgres;
-use quorate_tests::testbed::Testbed;
+use quorate_tests::testbed::{PATIENCE, Testbed};
 use tokio::time::sleep;
 
 use super::{AuthorityPair, PROGRAM, ReplicaWorld, check_logs, draw, sealed_trees};
@@ -32,6 +32,58 @@ async fn cause_outage(primary: &Postgres, replica: &mut Postgres) -> &'static st
         }
     }
     kind
+}
+
+/// Stalls the replica until each process has seen an unacknowledged term of the other, and promotes
+/// it. Returns whether both processes run on.
+async fn survives_lost_terms(mutant: Option<&str>) -> Result<bool> {
+    let (mut testbed, primary) = (Testbed::new(PROGRAM), Postgres::start());
+    let replica = primary.replicate();
+    let mut pair = AuthorityPair::new("auth-1", &primary.database()).await;
+    pair.declare_synchronous();
+    for copy in 0..2 {
+        let mut command = pair.command(&testbed, copy);
+        command.envs(mutant.map(|name| ("QUORATE_MUTANT", name)));
+        testbed.start_command(&pair.process(copy), command.args(pair.store_flags(copy).split(' ')));
+    }
+    let count = |text: &str| -> usize {
+        (0..2).map(|copy| testbed.log(&pair.process(copy)).matches(text).count()).sum()
+    };
+    let has_stopped = || count("STORE_ROLLED_BACK") > 0;
+    let wait_for = async |text: &str, least: usize| {
+        let begun = Instant::now();
+        while count(text) < least && !has_stopped() {
+            ensure!(begun.elapsed() < PATIENCE, "no process says {text:?}");
+            sleep(Duration::from_millis(100)).await;
+        }
+        Ok(())
+    };
+    pair.find_ready(&[0, 1]).await?;
+    wait_for("standing by, because", 1).await?;
+    replica.stop();
+    wait_for("is silent", count("is silent") + 3).await?;
+    primary.stop();
+    let before = count("standing by, because");
+    primary.fail_over(&replica);
+    let _replica = primary.replicate();
+    wait_for("standing by, because", before + 1).await?;
+    tokio::select! {
+        ready = pair.find_ready(&[0, 1]) => ready.map(drop)?,
+        stopped = wait_for("STORE_ROLLED_BACK", 1) => stopped?,
+    }
+    Ok(!has_stopped())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failover_after_a_stall_needs_no_recovery() -> Result<()> {
+    ensure!(survives_lost_terms(None).await?);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_that_keeps_unacknowledged_positions_is_found() -> Result<()> {
+    ensure!(!survives_lost_terms(Some("AcknowledgedCommit")).await?);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,9 +1,11 @@
 //! Runs the round of docs/spec/pad.md on the real machines. docs/examples/pad_round.py recomputes the same transcript.
 
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::sum::Label;
 use quorate_crypto::sum::{PadSuite, Ring};
 use quorate_crypto::tag::{TAG_BYTES, Tag};
 use quorate_protocols::machine::{Output, Peer};
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::{
     AggregatorEvent, AggregatorJob, JoinOffer, OpenedSumRef,
 };
@@ -140,10 +142,22 @@ impl RecordedRound {
         }
     }
 
+    /// Only a failed check of the sum points to those who contributed to it.
+    fn check_suspects(&mut self, label: Label) {
+        let opening = self.aggregator.clone();
+        for code in [Code::CheckSlot, Code::Unavailable, Code::CheckFailed] {
+            self.handle(AggregatorEvent::Opened { label, outcome: Err(Rejection::new(code, "")) });
+            let failed = std::mem::replace(&mut self.aggregator, opening.clone());
+            let outcome = format!("{:?}", failed.outcome().unwrap());
+            assert_eq!(outcome.contains("suspects"), code == Code::CheckSlot, "{outcome}");
+        }
+    }
+
     fn open_sum(&mut self) {
         let Some(Output::Work(work)) = self.aggregator.requests().pop() else {
             panic!("the aggregator is {}", self.aggregator.state_name());
         };
+        self.check_suspects(work.label);
         let load = |blob| self.blobs.iter().find(|bytes| bulk(bytes) == blob).unwrap().clone();
         let keys: Vec<_> = work.keys.iter().map(|(_, blob)| load(*blob)).collect();
         let uploads: Vec<_> = work.ciphertexts.iter().map(|(_, blob)| load(*blob)).collect();

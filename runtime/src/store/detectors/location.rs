@@ -11,22 +11,22 @@ use std::time::UNIX_EPOCH;
 #[cfg(feature = "shared")]
 use super::marks::{DatabaseMark, MarkHistory};
 #[cfg(feature = "shared")]
-use super::shared::{SharedDatabase, within};
-use super::{Batch, DATABASE, Store, StoreError};
+use crate::store::shared::{SharedDatabase, within};
+use crate::store::{Batch, DATABASE, Store, StoreError};
 
 /// Kind of the record with the location at the last start.
-pub(super) const KIND: &str = "store-location";
+pub(in crate::store) const KIND: &str = "store-location";
 /// Key of the record with the timeline of PostgreSQL. It is separate because a server can hide its cluster or its timeline.
 #[cfg(feature = "shared")]
 const TIMELINE: &str = "timeline";
 /// A value of the location record that matches no location.
-pub(super) const RESTORED: &[u8] = b"restored";
+pub(in crate::store) const RESTORED: &[u8] = b"restored";
 /// The start of 2025 in milliseconds since 1970, and the event numbers that a restore skips for each millisecond since then.
 /// The rate covers 2,000 transactions per second, and keeps the numbers below 2^53 until 2059.
 #[cfg(feature = "shared")]
 const EVENT_EPOCH_MS: u64 = 1_735_689_600_000;
 #[cfg(feature = "shared")]
-const EVENTS_PER_MS: i64 = 2 * super::db::FACTS;
+const EVENTS_PER_MS: i64 = 2 * crate::store::db::FACTS;
 
 /// A location of a store that is not recorded yet.
 pub struct NewStoreLocation {
@@ -71,7 +71,7 @@ impl Store {
         changed: Option<NewStoreLocation>,
     ) -> Result<Option<NewStoreLocation>, StoreError> {
         let dir = self.dir().to_owned();
-        let saved = super::blocking(move || DatabaseMark::load(&dir)).await?;
+        let saved = crate::store::blocking(move || DatabaseMark::load(&dir)).await?;
         let mut db = shared.rows.acquire().await?;
         let history = within(MarkHistory::compare(&mut db, saved)).await?;
         if history.has_lost_commit() || changed.as_ref().is_some_and(|new| new.is_restored) {
@@ -91,7 +91,7 @@ impl Store {
 
     /// Returns `None` if PostgreSQL is on its recorded timeline or hides its timeline.
     #[cfg(feature = "shared")]
-    pub(super) async fn check_timeline(
+    pub(in crate::store) async fn check_timeline(
         &self,
         shared: &SharedDatabase,
     ) -> Result<Option<NewStoreLocation>, StoreError> {
@@ -127,9 +127,9 @@ impl Store {
     }
 
     /// Returns an identifier of the database file or table, which a copy does not inherit. It does not depend on the path.
-    pub(super) async fn locate(&self) -> Result<String, StoreError> {
+    pub(in crate::store) async fn locate(&self) -> Result<String, StoreError> {
         #[cfg(feature = "shared")]
-        if let super::db::Conn::Postgres(db) = self.db().await?.conn() {
+        if let crate::store::db::Conn::Postgres(db) = self.db().await?.conn() {
             return within(locate_table(db)).await;
         }
         let path = self.dir().join(DATABASE);
@@ -151,7 +151,7 @@ impl Store {
 /// Only the clock is ahead of every copy. A fixed step would give two copies of one database the same numbers.
 #[cfg(feature = "shared")]
 async fn skip_event_numbers(db: &mut sqlx::PgConnection) -> Result<(), StoreError> {
-    let elapsed_ms = super::to_db(crate::clock::now_ms().saturating_sub(EVENT_EPOCH_MS))?;
+    let elapsed_ms = crate::store::to_db(crate::clock::now_ms().saturating_sub(EVENT_EPOCH_MS))?;
     let raise = sqlx::query("UPDATE facts_base SET base = $1 WHERE base < $1");
     raise.bind(elapsed_ms.saturating_mul(EVENTS_PER_MS)).execute(db).await?;
     Ok(())

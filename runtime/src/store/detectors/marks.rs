@@ -16,11 +16,12 @@ use std::path::Path;
 use rand_core::Rng as _;
 use sqlx::PgConnection;
 
-use super::{Batch, StoreError, location, replace_file};
+use super::location;
 use crate::clock::{now_ms, os_rng};
+use crate::store::{Batch, StoreError, replace_file};
 
 /// The audit events whose commits get a mark. No round writes one of them.
-pub(super) const MARKED_EVENTS: [&str; 9] = [
+pub(in crate::store) const MARKED_EVENTS: [&str; 9] = [
     // The first token ends the access without credentials.
     "token.created",
     "token.revoked",

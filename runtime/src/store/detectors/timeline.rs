@@ -12,8 +12,8 @@ use sqlx::{PgConnection, PgPool, PgTransaction};
 use tokio::sync::watch;
 
 use super::marks::{DatabaseMark, MarkHistory, lock_marks};
-use super::shared::within;
-use super::{Batch, StoreError, blocking};
+use crate::store::shared::within;
+use crate::store::{Batch, StoreError, blocking};
 
 /// The parameter of a database address with which the operator declares that a failover loses no commit.
 const SYNCHRONOUS_KEY: &str = "synchronous_replication";
@@ -21,7 +21,7 @@ const SYNCHRONOUS_KEY: &str = "synchronous_replication";
 const POLL: Duration = Duration::from_secs(2);
 
 /// A guard that keeps a process on the history on which it started.
-pub(super) struct TimelineGuard {
+pub(in crate::store) struct TimelineGuard {
     /// Whether the operator declared that a failover loses no commit.
     pub(super) is_synchronous: bool,
     first: OnceLock<String>,
@@ -65,7 +65,7 @@ impl KnownMarks {
 }
 
 impl TimelineGuard {
-    pub(super) fn new(is_synchronous: bool) -> Self {
+    pub(in crate::store) fn new(is_synchronous: bool) -> Self {
         let (first, known) = (OnceLock::new(), OnceLock::new());
         Self { is_synchronous, first, known, has_changed: watch::Sender::new(false) }
     }
@@ -85,7 +85,7 @@ impl TimelineGuard {
     }
 
     /// Rejects a new connection to another history, so that no request or job uses rows that may be outdated.
-    pub(super) async fn check(&self, db: &mut PgConnection) -> Result<(), sqlx::Error> {
+    pub(in crate::store) async fn check(&self, db: &mut PgConnection) -> Result<(), sqlx::Error> {
         // The marks come first, because their loss must be recorded before the process stops.
         if self.known.get().is_some() {
             self.check_marks(db).await?;
@@ -125,7 +125,7 @@ impl TimelineGuard {
     }
 
     /// Commits the transaction that has applied `batch`, with a mark if the batch needs one.
-    pub(super) async fn commit(
+    pub(in crate::store) async fn commit(
         &self,
         mut tx: PgTransaction<'static>,
         batch: &Batch,
@@ -179,7 +179,7 @@ impl TimelineGuard {
 }
 
 /// Warns if the server has no synchronous standby, although the operator declared synchronous replication.
-pub(super) async fn check_standbys(db: &mut PgConnection) -> Result<(), sqlx::Error> {
+pub(in crate::store) async fn check_standbys(db: &mut PgConnection) -> Result<(), sqlx::Error> {
     let names =
         sqlx::query_scalar::<_, String>("SELECT current_setting('synchronous_standby_names')");
     if names.fetch_one(db).await?.is_empty() {
@@ -192,7 +192,9 @@ pub(super) async fn check_standbys(db: &mut PgConnection) -> Result<(), sqlx::Er
 }
 
 /// Returns the current timeline, or `None` if the server does not reveal it.
-pub(super) async fn fetch_timeline(db: &mut PgConnection) -> Result<Option<String>, sqlx::Error> {
+pub(in crate::store) async fn fetch_timeline(
+    db: &mut PgConnection,
+) -> Result<Option<String>, sqlx::Error> {
     // `pg_control_checkpoint()` would report the old timeline until the first checkpoint after a promotion.
     let timeline =
         sqlx::query_scalar::<_, String>("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)");
@@ -208,7 +210,7 @@ pub(super) async fn fetch_timeline(db: &mut PgConnection) -> Result<Option<Strin
 }
 
 /// Removes [`SYNCHRONOUS_KEY`] from a database address, because the driver does not know that parameter.
-pub(super) fn split_replication_setting(url: &str) -> (String, Result<bool, String>) {
+pub(in crate::store) fn split_replication_setting(url: &str) -> (String, Result<bool, String>) {
     let Some((base, query)) = url.split_once('?') else { return (url.to_owned(), Ok(false)) };
     let (mut is_synchronous, mut others) = (Ok(false), Vec::new());
     for pair in query.split('&') {
