@@ -4,7 +4,7 @@ use anyhow::{Result, bail, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, ThresholdTable};
 use quorate_crypto::merkle::Hash;
 
-use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, spec, until};
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, name, spec, until};
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
 const DIM: u64 = 6;
@@ -67,6 +67,7 @@ async fn another_holder_steps_in_for_one_that_vanished() -> Result<()> {
     gone.abort();
     let _ = gone.await;
     last.open();
+    until(async || world.status(job).await.is_ok_and(|own| own.missing == [name("p0")])).await?;
     let sums = all_equal(running).await?;
     check_exact(&sums, 1, DIM, 4)?;
     ensure!(sums[0].members.iter().any(|member| member.as_str() == "p0"));

@@ -120,7 +120,10 @@ impl ReplayWorld {
             crash,
             reports_early: mutant == Some(EARLY),
             deferred_event: mutant.filter(|name| SENT_ONCE.contains(name)),
-            computations_read: matches!(kind, WorldKind::Payments | WorldKind::Sealed),
+            computations_read: matches!(
+                kind,
+                WorldKind::Payments | WorldKind::Sealed | WorldKind::Restores
+            ),
         }
     }
 
@@ -292,8 +295,8 @@ fn with_restore(seed: u64) -> ReplayWorld {
 }
 
 #[test]
-fn a_role_stops_exactly_if_its_store_is_behind() -> Result<()> {
-    look_at((0..2 * seeds(5)).map(with_restore), |world| {
+fn no_restore_gives_anything_back_and_no_move_stops_a_role() -> Result<()> {
+    look_at((0..2 * seeds(16)).map(with_restore), |world| {
         let log = world.log()?;
         ensure!(is_good(&log), "{}", log.lines().last().unwrap_or_default());
         Ok(None::<()>)
@@ -303,8 +306,8 @@ fn a_role_stops_exactly_if_its_store_is_behind() -> Result<()> {
 
 #[test]
 fn without_positions_each_role_acts_on_a_snapshot() -> Result<()> {
-    // These seeds return each role to a snapshot, which no other detector notices.
-    let worlds = (0..3).map(|seed| ReplayWorld { mutant: Some(BLIND), ..with_restore(seed) });
+    let worlds = (0..restores::EACH_STAKE)
+        .map(|seed| ReplayWorld { mutant: Some(BLIND), ..with_restore(seed) });
     look_at(worlds, |world| {
         let log = world.log()?;
         ensure!(log.ends_with(restores::ACTED), "{}", log.lines().last().unwrap_or_default());

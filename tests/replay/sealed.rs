@@ -59,7 +59,7 @@ fn table(name: &str) -> String {
 }
 
 /// Hides the party's memory of tables from a trainer, because that memory needs a thread of its own.
-struct WithoutMemory(CsvTrainer);
+pub(crate) struct WithoutMemory(pub(crate) CsvTrainer);
 
 impl LocalTraining for WithoutMemory {
     fn contribution(

@@ -1,0 +1,89 @@
+//! The jobs of a history, and what parties do in them.
+
+use anyhow::{Result, ensure};
+use quorate_client::api::{JobSpec, PrivacyTable, SumTable};
+use quorate_client::party::{Party, PartyConfig};
+use quorate_client::trainer::CsvTrainer;
+use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::Outcome;
+use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
+use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workload};
+
+use super::Stake;
+use crate::sealed::WithoutMemory;
+
+#[derive(Clone, Copy)]
+pub(super) enum PartyTask {
+    Enrol,
+    /// Gives a number to a sum.
+    Add(Hash, i64),
+    /// Gives its table to statistics.
+    Count(Hash),
+    /// Gives or withdraws its consent to sums without it.
+    Decide(bool),
+}
+
+impl PartyTask {
+    pub(super) async fn run(self, config: PartyConfig) -> Result<()> {
+        let file = config.store.with_extension("csv");
+        let party = Party::connect(config).await?;
+        match self {
+            Self::Enrol => {}
+            Self::Add(job, number) => drop(party.sum(job, move |_| Ok(vec![number])).await?),
+            Self::Count(job) => {
+                let own = &party.name().as_str()[1..];
+                let rows = Vec::from_iter((10..35).map(|row| format!("{row}{own},{}", row % 2)));
+                std::fs::write(&file, format!("amount,fraud\n{}\n", rows.join("\n")))?;
+                let trainer = WithoutMemory(CsvTrainer::new(party.name().clone(), file));
+                let outcome = party.run(job, trainer).await?.outcome;
+                ensure!(outcome == Outcome::Done, "{outcome:?}");
+            }
+            Self::Decide(agrees) => party.decide_seen_alone(agrees).await?,
+        }
+        party.close().await;
+        Ok(())
+    }
+}
+
+fn describe_noise() -> Result<NoiseSpec> {
+    let (unit, mechanism, data_set) = (Unit::Record, Mechanism::Gaussian, Name::new("rows")?);
+    Ok(NoiseSpec {
+        unit,
+        mechanism,
+        multiplier: 20.0,
+        clip: 10.0,
+        epsilon: 5.0,
+        delta: 1e-6,
+        data_set,
+    })
+}
+
+/// Returns a limit with room for one job.
+pub(super) fn limit_budget() -> Result<f64> {
+    describe_noise().map(|noise| f64::midpoint(noise.epsilon_of(1), noise.epsilon_of(2)))
+}
+
+pub(super) fn describe(stake: Stake, parties: u32) -> Result<JobSpec> {
+    let sum = JobSpec::of_sum("sum", parties, SumTable { dim: 1, rounds: 1, max_abs: 9 });
+    let sum = JobSpec { quorum: 2, grace_seconds: 60.0, ..sum };
+    Ok(match stake {
+        Stake::Guard | Stake::Consent => {
+            let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 10 };
+            let (columns, classes) =
+                (vec![Column { name: "amount".into(), kind }], vec!["0".into(), "1".into()]);
+            let schema = Schema { columns, target: "fraud".into(), classes };
+            let stats = Workload::Stats(StatsSpec { schema, by: Vec::new(), max_rows: 100 });
+            JobSpec { quorum: parties, ..JobSpec::of_workload("stats", parties, stats) }
+        }
+        Stake::Budget => {
+            let NoiseSpec { unit, mechanism, multiplier, clip, epsilon, delta, data_set } =
+                describe_noise()?;
+            let (noise_multiplier, clip) = (Some(multiplier), Some(clip));
+            let privacy =
+                PrivacyTable { unit, mechanism, noise_multiplier, epsilon, delta, clip, data_set };
+            JobSpec { privacy: Some(privacy), ..sum }
+        }
+        _ => sum,
+    })
+}
