@@ -18,6 +18,7 @@ use super::descent::{BinnedColumn, Descent};
 use super::histogram::SortedRows;
 use super::joined::JoinedColumns;
 use super::lookup::{look_up, try_add_values};
+use super::nibbles::try_look_up;
 use super::placed::PlacedBlock;
 use super::plan::{NodeRequest, PlanStep, RoundPlan, TreeValues};
 use super::slopes::{RowSlopes, compute_slopes, extend_key, is_seen};
@@ -89,7 +90,8 @@ impl<const W: usize> NodeRows<'_, W> {
         let spare = u8::try_from(nodes).ok().filter(|_| NodeTable::holds::<W>(nodes + 1))?;
         let places: [u32; 256] = pad(self.places);
         let places = places.map(|place| u8::try_from(place).unwrap_or(spare));
-        let mut found = look_up(leaves, &places);
+        let mut found = try_look_up(leaves, &places[..self.places.len()])
+            .unwrap_or_else(|| look_up(leaves, &places));
         mask_places(&mut found, self.masks, spare);
         Some(found)
     }

@@ -9,6 +9,7 @@ use quorate_protocols::workload::{ColumnCells, HistogramLayout};
 use super::descent::BinnedColumn;
 use super::histogram::add;
 use super::lookup::{ByteTable, try_sum_entries};
+use super::nibbles::RangeTable;
 
 /// Columns whose ranges of cells have at most 256 combinations.
 pub(super) struct JoinedColumns {
@@ -17,7 +18,7 @@ pub(super) struct JoinedColumns {
     /// Each column, with the first cell of each of its ranges.
     parts: Vec<(ColumnCells, Vec<u8>)>,
     /// What each cell of each column adds to the number of a combination.
-    tables: Vec<ByteTable>,
+    tables: Vec<(ByteTable, Option<RangeTable>)>,
 }
 
 impl JoinedColumns {
@@ -56,7 +57,7 @@ impl JoinedColumns {
         all
     }
 
-    fn list_tables(&self) -> Vec<ByteTable> {
+    fn list_tables(&self) -> Vec<(ByteTable, Option<RangeTable>)> {
         let mut step = self.count_cells();
         let of_column = |(_, firsts): &(_, Vec<u8>)| {
             let mut table = [0; 256];
@@ -64,7 +65,7 @@ impl JoinedColumns {
             for (digit, first) in firsts.iter().enumerate() {
                 table[usize::from(*first)..].fill(u8::try_from(digit * step).unwrap_or(0));
             }
-            table
+            (table, RangeTable::new(firsts, step))
         };
         self.parts.iter().map(of_column).collect()
     }
@@ -84,7 +85,15 @@ impl JoinedColumns {
             BinnedColumn::Narrow(cells) => Some(cells.as_slice()),
             BinnedColumn::Wide(_) => None,
         });
-        try_sum_entries(&Vec::from_iter(narrow.clone().zip(&self.tables))).unwrap_or_else(|| {
+        let by_bytes = narrow.clone().zip(self.tables.iter().map(|(table, _)| table));
+        let by_nibbles = || {
+            let mut joined = vec![0; rows];
+            for (cells, (_, table)) in narrow.clone().zip(&self.tables) {
+                table.as_ref()?.try_add(&mut joined, cells)?;
+            }
+            Some(joined)
+        };
+        try_sum_entries(&Vec::from_iter(by_bytes)).or_else(by_nibbles).unwrap_or_else(|| {
             let mut joined = vec![0; rows];
             for (cells, (_, firsts)) in narrow.zip(&self.parts) {
                 append_digits(&mut joined, cells, &firsts[1..]);

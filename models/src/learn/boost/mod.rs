@@ -10,6 +10,7 @@ mod histogram;
 mod joined;
 mod learner;
 mod lookup;
+mod nibbles;
 mod placed;
 mod plan;
 mod portable;
