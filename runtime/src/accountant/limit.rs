@@ -105,10 +105,15 @@ pub async fn has_lost_trainings(store: &Store, data_set: &str) -> Result<bool, S
 /// # Errors
 /// Failures of the store.
 pub async fn close_limits(store: &Store) -> Result<(), StoreError> {
-    let closed = Batch::new().del_records(BUDGET_LIMIT, "").del_records(LOST_CHARGES, "");
+    let (limits_before, mut closed) =
+        (list_limits(store).await?, Batch::new().del_records(LOST_CHARGES, ""));
+    for data_set in limits_before.keys() {
+        closed = closed.put_record(BUDGET_LIMIT, data_set, encode(&CLOSED));
+    }
     let closed = closed.put_record(LOST_CHARGES, "", Vec::new());
     store.commit(closed.put_record(LOST_CHARGES, TRAININGS, Vec::new())).await?;
     tracing::warn!(
+        ?limits_before,
         "this older store may lack charges, so it rejects jobs with noise; set a limit that allows for the later jobs with \
          `quorate party budget --limit`"
     );

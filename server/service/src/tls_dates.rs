@@ -12,9 +12,12 @@ pub(crate) fn describe_expiry(days: i64) -> String {
     }
 }
 
-/// Returns the remedy for a failed connection, which is `usual` unless the `error` is about a date.
+/// Returns the remedy for a failed connection, which is `usual` unless the `error` is about a date or a client certificate.
 pub fn choose_remedy(error: &str, usual: &'static str) -> &'static str {
     let error = error.to_lowercase().replace(' ', "");
+    if ["fatalalert:certificate", "fatalalert:unknownca"].iter().any(|sign| error.contains(*sign)) {
+        return "the peer rejects the caller's client certificate; pass a valid one with --tls-client-cert";
+    }
     if ["expired", "notvalidyet", "notyetvalid", "clock"].iter().any(|sign| error.contains(*sign)) {
         return "check the clocks of this machine and of the service; if both are right, renew the service's certificate";
     }
@@ -36,6 +39,7 @@ mod tests {
         for error in ["certificate expired", "certificate not valid yet", "NotValidYet"] {
             assert!(choose_remedy(error, "firewall").contains("clocks"), "{error}");
         }
+        assert!(choose_remedy("received fatal alert: CertificateExpired", "").contains("client"));
         assert_eq!(choose_remedy("connection refused", "firewall"), "firewall");
     }
 }

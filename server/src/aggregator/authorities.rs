@@ -3,7 +3,7 @@
 
 mod party_lists;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -105,6 +105,8 @@ pub(crate) struct AuthorityClients {
     seals: RwLock<HashMap<String, Option<u8>>>,
     /// The value of [`POSITION_HEADER`], by address.
     positions: RwLock<HashMap<String, String>>,
+    /// The authorities that did not answer when they were last asked for their keys, by address.
+    absent: RwLock<BTreeMap<String, Name>>,
     lists: PartyLists,
     guard: Arc<AccessGuard>,
     http: Connections,
@@ -153,6 +155,7 @@ impl AuthorityClients {
         let (known, lists, guard) = (RwLock::new(known), PartyLists::default(), Arc::clone(guard));
         Ok(Self {
             positions: RwLock::default(),
+            absent: RwLock::default(),
             store,
             tenant,
             urls,
@@ -291,6 +294,7 @@ impl AuthorityClients {
     pub(super) async fn meet_one(&self, url: &str) -> anyhow::Result<()> {
         let WithFeatures::<AuthorityInfo> { mut info, features, .. } =
             from_json(&self.get(&format!("{url}/v1/authority")).await?)?;
+        self.absent.write().unwrap_or_else(PoisonError::into_inner).remove(url);
         self.seals
             .write()
             .unwrap_or_else(PoisonError::into_inner)
@@ -526,6 +530,15 @@ impl AuthorityClients {
     ) -> Result<Result<Vec<u8>, Rejection>, ExchangeFault> {
         let url = self.url(to).ok_or_else(|| "its address is not known".to_owned())?;
         self.exchange((&url, &format!("{url}/v1/jobs/{job}/end")), notice, MESSAGE_BYTES).await
+    }
+
+    pub(super) fn note_absent(&self, authority: &PinnedEndpoint) {
+        let mut absent = self.absent.write().unwrap_or_else(PoisonError::into_inner);
+        absent.insert(authority.url.clone(), authority.info.name.clone());
+    }
+
+    pub(super) fn list_absent(&self) -> Vec<Name> {
+        self.absent.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
     }
 
     /// Makes later requests present this checkpoint to the authority at `url`.

@@ -377,7 +377,9 @@ pub(super) async fn standing(
     status.unanswered = asked;
     if !ended {
         if status.unanswered.is_empty() {
-            status.unanswered.extend(aggregator.awaited.find(job));
+            // No party can join without every authority.
+            let absent = || aggregator.authorities.list_absent();
+            status.unanswered = aggregator.awaited.find(job).map_or_else(absent, |name| vec![name]);
         }
         status.ready = aggregator.offers.ready(aggregator.store(), job, &status.joined).await?;
     }

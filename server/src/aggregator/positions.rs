@@ -51,7 +51,8 @@ async fn exchange(
     let held = held.and_then(|note| String::from_utf8(note).ok());
     held.iter().for_each(|note| aggregator.authorities.hold_position(&authority.url, note));
     // Requests carry no token before this, and a recovered authority has new keys.
-    timeout(TIMEOUT, aggregator.authorities.meet_one(&authority.url)).await??;
+    let met = async { timeout(TIMEOUT, aggregator.authorities.meet_one(&authority.url)).await? };
+    met.await.inspect_err(|_| aggregator.authorities.note_absent(authority))?;
     let query = counter.ask(Vec::from_iter(held.clone()));
     let (answer, keeps_positions) = match post(aggregator, route, query).await? {
         Ok(answer) => (decode(&answer)?, true),
@@ -116,6 +117,9 @@ pub(super) fn is_withdrawal(request: &Request) -> bool {
 /// Leaves a new position with every authority. One that is away gets it later.
 pub(super) async fn announce(aggregator: &Aggregator) {
     if !aggregator.guard.is_open() && exchange_all(aggregator, true).await.contains(&false) {
+        tracing::warn!(
+            "an authority has not heard of this change yet, so a snapshot could undo it"
+        );
         let pending = PendingExchange::Announcement.begin(Vec::new());
         if let Err(error) = aggregator.store().commit(pending).await {
             tracing::warn!(%error, "a restart would forget that an authority lacks a position");

@@ -12,7 +12,9 @@ use quorate_client::table_memory::list_copies;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::{has_terms, inspect_store, is_claimed, is_unclaimed_copy};
+use quorate_runtime::internal::{
+    has_terms, inspect_store, is_behind, is_claimed, is_unclaimed_copy,
+};
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError};
@@ -173,6 +175,11 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
     if is_service || is_unclaimed_copy(dir) {
         store.close().await;
         return Ok(vec![not_started(dir)]);
+    }
+    if is_behind(&store).await? {
+        let what = "an authority has proved that this store is an older copy";
+        let remedy = "use the newest copy, or run `quorate key rotate --store DIR`";
+        return Ok(vec![Finding::problem("STORE_ROLLED_BACK", what, remedy)]);
     }
     let probed = store.probe().await;
     // The party's name only decides which unfinished jobs are listed.

@@ -148,6 +148,7 @@ fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
     // The authority gets this position only after the aggregator's restart.
     world.kill("auth-1");
     world.run("token revoke anna --store moved");
+    assert!(world.run(&format!("job show {job} --token bert")).contains("for authority auth-1"));
     world.kill("agg");
     world.resume("auth-1", "--store auth-1");
     world.resume("agg", "--store moved");
@@ -529,9 +530,11 @@ fn a_restored_party_without_a_guard_waits_for_its_owner_and_closes_its_budget() 
         assert!(!sum("4,5,6\n", &["a"]));
     }
     assert!(world.said("a", "STORE_ROLLED_BACK") && world.said("a", "quorate key rotate"));
+    assert!(world.fail("doctor --store a").contains("STORE_ROLLED_BACK"));
     // The owner of the second party rotates before its first start.
     for name in ["a", "b"] {
         world.run(&format!("key rotate --store {name}"));
+        assert!(world.run(&format!("party budget --store {name}")).contains("limit is epsilon 0"));
     }
     assert!(sum("7,8,9\n", &["a", "b"]));
     for name in ["a", "b"] {

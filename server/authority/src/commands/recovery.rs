@@ -191,7 +191,7 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 "make a new backup once the authority is running, because parties reject keys recovered from older backups"
             );
             say!(
-                "jobs with noise wait until its accounts are compared: quorate authority accounts --store {}",
+                "it rejects jobs with noise until its accounts are compared: quorate authority accounts --store {}",
                 of.store.display()
             );
         }

@@ -49,7 +49,7 @@ fn advice(code: &str) -> &'static str {
     match code {
         "UNKNOWN_JOB" => "\n  `quorate job list` shows the ids of all jobs",
         "UNAVAILABLE" | "OVERLOADED" | "NOT_READY" => {
-            "\n  try again shortly; the service's `/readyz` shows what it is waiting for"
+            "\n  try again shortly; the operator's `quorate doctor` shows what the service is waiting for"
         }
         "MANIFEST_BELOW_MINIMA" => "\n  raise the job's k_min, colluders or number of authorities",
         "BAD_MANIFEST" | "MALFORMED" => "\n  correct the job file and create the job again",

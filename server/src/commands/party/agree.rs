@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use quorate_client::party::Party;
+use quorate_client::party::{Party, PartyEvent};
 use quorate_protocols::wire::Name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
@@ -47,8 +47,15 @@ pub(super) async fn run(args: &AgreeArgs) -> anyhow::Result<()> {
     };
     let mut config = services(place, &how).await?;
     config.data_set = args.data_set.as_deref().map(Name::new).transpose()?;
-    let party = Party::connect_with(config, &how).await.context("cannot connect")?;
-    party.decide_seen_alone(!args.withdraw).await?;
+    let config = config.on_event(|event| {
+        if let PartyEvent::Waiting { why } = event {
+            eprintln!("waiting, so the earlier decision still holds: {why}");
+        }
+    });
+    let failed =
+        "the earlier decision may still hold; repeat this command once all services answer";
+    let party = Party::connect_with(config, &how).await.context(failed)?;
+    party.decide_seen_alone(!args.withdraw).await.context(failed)?;
     if args.withdraw {
         say!(
             "the authorities will release no further result that would reveal this party's own figures"

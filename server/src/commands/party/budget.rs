@@ -8,7 +8,7 @@ use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Accountant;
-use quorate_runtime::internal::{fix_limit, list_limits};
+use quorate_runtime::internal::{fix_limit, has_lost_trainings, list_limits};
 use quorate_service::say;
 
 use super::super::key::{inspect, open};
@@ -47,7 +47,10 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
         let data_set = Name::new(data_set.as_deref().unwrap_or(DEFAULT_DATA_SET))?;
         fix_limit(&store, &data_set, limit).await?;
     }
-    let (spent, limits) = (Accountant::spent(&store, delta).await?, list_limits(&store).await?);
+    let (spent, mut limits) = (Accountant::spent(&store, delta).await?, list_limits(&store).await?);
+    if has_lost_trainings(&store, DEFAULT_DATA_SET).await? {
+        limits.entry(DEFAULT_DATA_SET.to_owned()).or_insert(0.0);
+    }
     if json {
         say!("{}", serde_json::json!({ "party": name, "spent": spent, "limits": limits }));
         return Ok(());
