@@ -142,6 +142,13 @@ impl AuthorityClients {
             for url in &self.urls {
                 self.list(url).await;
             }
+            // A party gives up if it is called unknown, so a list that may lack it must not decide.
+            let is_stale = |url: &&String| self.lists.with(url, |list| list.failed > list.read);
+            if let Some(url) = self.urls.iter().find(is_stale)
+                && self.find_remover(party).is_none()
+            {
+                return Err(reject_unread(url));
+            }
         }
         self.find_key(party)
     }
