@@ -484,7 +484,7 @@ async fn wrap_route(
     next: Next,
 ) -> Answer<Response> {
     routes::check_length(&request)?;
-    authority.log.check_presented(request.headers()).await?;
+    authority.log.check_presented(&authority.guard, request.headers()).await?;
     Ok(revocations::report(&authority, request, next).await)
 }
 

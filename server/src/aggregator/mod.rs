@@ -299,6 +299,7 @@ async fn open_and_serve(
     setup.earlier = rotation::load_earlier_keys(&store).await?;
     let principal = (ServiceKind::Aggregator, &actor, &config.tenant);
     let place = (config.access, listener.local_addr()?);
+    let positions = positions::PositionSignals::load(&store).await?;
     let service_access =
         ServiceAccess::open((&store, &setup), principal, own.verify_key(), place).await?;
     let guard = Arc::clone(&service_access.guard);
@@ -333,7 +334,7 @@ async fn open_and_serve(
         search_keys: search::SearchKeys::default(),
         awaited: search::AwaitedAuthorities::default(),
         forgotten: forgotten::ForgottenRounds::default(),
-        positions: positions::PositionSignals::default(),
+        positions,
         times: jobs::JobTimes::default(),
         spools: Mutex::default(),
         arriving: SubmissionQueues::default(),

@@ -13,9 +13,10 @@ use futures_util::future::join_all;
 use quorate_protocols::internal::PositionAnswer;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::decode;
+use quorate_runtime::clock::os_rng;
 use quorate_runtime::internal::{PendingExchange, PositionCounter, is_behind, skip_lost_positions};
-use quorate_runtime::store::Batch;
-use quorate_service::http::problem::Answer;
+use quorate_runtime::store::{Batch, Store, StoreError};
+use rand_core::Rng as _;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
@@ -31,11 +32,20 @@ const INTERVAL: Duration = Duration::from_secs(30);
 const MAX_CHECKPOINT_BYTES: usize = 3000;
 
 /// What the routes tell the task that exchanges positions.
-#[derive(Default)]
 pub(super) struct PositionSignals {
     /// An authority has missed a new position.
     missed: Notify,
     must_stop: AtomicBool,
+    /// Whether an earlier process left a move pending. Its operator may have granted something since.
+    has_old_move: bool,
+}
+
+impl PositionSignals {
+    /// This must precede the access checks, which record a move.
+    pub(super) async fn load(store: &Store) -> Result<Self, StoreError> {
+        let has_old_move = PendingExchange::Move.read(store).await?.is_some();
+        Ok(Self { missed: Notify::new(), must_stop: AtomicBool::new(false), has_old_move })
+    }
 }
 
 /// Compares both stores, and with `advances` leaves a new position with the authority.
@@ -61,11 +71,12 @@ async fn exchange(
         Err(status) => bail!("it answered {status}"),
     };
     // This precedes the comparison, because another exchange may settle the move meanwhile.
-    let is_suspended = PendingExchange::Move.read(store).await?.is_some();
+    let is_moving = PendingExchange::Move.read(store).await?.is_some();
     let mut behind = counter.compare(&answer).await?;
     let is_unknown = answer.find_own(&counter.keys.verify_key(), holder).is_none();
-    if is_suspended && (is_unknown || behind.take_if(|_| !aggregator.guard.is_open()).is_some()) {
-        // The store has already reacted, and now waits for its operator.
+    let has_reacted = !aggregator.positions.has_old_move && !aggregator.guard.is_open();
+    if is_moving && (is_unknown || behind.take_if(|_| has_reacted).is_some()) {
+        // This is no proved move, so the suspensions wait for the operator.
         store.commit(skip_lost_positions()).await?;
     }
     // Another replica may have noticed it first.
@@ -114,38 +125,44 @@ pub(super) fn is_withdrawal(request: &Request) -> bool {
     method == Method::DELETE || (method == Method::POST && is_named)
 }
 
+/// As [`exchange_all`], with a new position while an announcement is pending.
+async fn exchange_pending(aggregator: &Aggregator) -> Result<Vec<bool>, StoreError> {
+    let (store, announcement) = (aggregator.store(), PendingExchange::Announcement);
+    let (pending, has_pins) =
+        (announcement.read(store).await?, aggregator.authorities.all().is_ok());
+    let answered = exchange_all(aggregator, pending.is_some()).await;
+    let has_arrived = pending.is_some() && has_pins && !answered.contains(&false);
+    if has_arrived && announcement.read(store).await? == pending {
+        store.commit(announcement.end()).await?;
+    }
+    Ok(answered)
+}
+
 /// Leaves a new position with every authority. One that is away gets it later.
 pub(super) async fn announce(aggregator: &Aggregator) {
-    if !aggregator.guard.is_open() && exchange_all(aggregator, true).await.contains(&false) {
+    if aggregator.guard.is_open() {
+        return;
+    }
+    let pending = PendingExchange::Announcement.begin(os_rng().next_u64().to_le_bytes().into());
+    let has_arrived = aggregator.store().commit(pending).await.is_ok()
+        && exchange_pending(aggregator).await.is_ok_and(|answered| !answered.contains(&false));
+    if !has_arrived {
         tracing::warn!(
             "an authority has not heard of this change yet, so a snapshot could undo it"
         );
-        let pending = PendingExchange::Announcement.begin(Vec::new());
-        if let Err(error) = aggregator.store().commit(pending).await {
-            tracing::warn!(%error, "a restart would forget that an authority lacks a position");
-        }
         aggregator.positions.missed.notify_one();
     }
 }
 
-/// Settles what was pending, after every authority has answered.
-async fn settle(aggregator: &Aggregator, has_advanced: bool) -> Answer<()> {
-    if has_advanced {
-        aggregator.store().commit(PendingExchange::Announcement.end()).await?;
-    }
-    aggregator.guard.confirm_move().await
-}
-
 /// Exchanges positions until the store proves to be behind, and returns the error to stop with.
 pub(super) async fn keep(aggregator: &Aggregator) -> anyhow::Error {
-    let PositionSignals { missed, must_stop } = &aggregator.positions;
+    let PositionSignals { missed, must_stop, .. } = &aggregator.positions;
     // A store that has met no authority has left no position. One at a new address is pinned anew.
     let is_new = aggregator.store().list_keys(AUTHORITY, "").await.is_ok_and(|met| met.is_empty());
-    let pending = PendingExchange::Announcement.read(aggregator.store()).await;
-    let (mut advances, mut delay) = (!matches!(pending, Ok(None)), FIRST_DELAY);
+    let mut delay = FIRST_DELAY;
     loop {
         let has_pins = aggregator.authorities.all().is_ok();
-        let answered = exchange_all(aggregator, advances).await;
+        let answered = exchange_pending(aggregator).await.unwrap_or_else(|_| vec![false]);
         if must_stop.load(Ordering::SeqCst) {
             return anyhow!(
                 "{}: an authority holds a later position than this store, so the store is an older \
@@ -154,9 +171,9 @@ pub(super) async fn keep(aggregator: &Aggregator) -> anyhow::Error {
                 Code::StoreRolledBack
             );
         }
-        let is_settled = match has_pins && !answered.is_empty() {
-            true => !answered.contains(&false) && settle(aggregator, advances).await.is_ok(),
-            false => is_new && !advances,
+        let is_settled = match has_pins {
+            true => !answered.contains(&false) && aggregator.guard.confirm_move().await.is_ok(),
+            false => is_new,
         };
         if is_new || answered.contains(&true) {
             aggregator.guard.set_confirmed(true);
@@ -164,14 +181,14 @@ pub(super) async fn keep(aggregator: &Aggregator) -> anyhow::Error {
         let wait = match is_settled {
             false => delay,
             true => {
-                (advances, delay) = (false, FIRST_DELAY);
+                delay = FIRST_DELAY;
                 INTERVAL
             }
         };
         delay = (delay * 2).min(MAX_DELAY);
         tokio::select! {
             () = sleep(wait) => {}
-            () = missed.notified() => advances = true,
+            () = missed.notified() => {}
         }
     }
 }

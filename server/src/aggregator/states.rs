@@ -81,7 +81,9 @@ pub(super) async fn keep(
     old.retain(|of| *of < round);
     old.pop();
     for old in old {
-        store.blobs().delete_namespace(&state_space(job, old)).await?;
+        if !aggregator.shares_files(job).await? {
+            store.blobs().delete_namespace(&state_space(job, old)).await?;
+        }
         batch = batch.del_record(MODEL_STATE, &record_key(job, old));
     }
     Ok(batch)

@@ -166,6 +166,29 @@ fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
 }
 
 #[test]
+fn a_snapshot_of_an_unconfirmed_move_revives_no_token() {
+    let mut world = ProcessDeployment::start();
+    world.create("ready", 2, 1);
+    create(&world, "anna", "--store agg");
+    ["agg", "auth-1"].iter().for_each(|name| world.kill(name));
+    run_shell(&world, "cp -a agg moved");
+    world.resume("agg", "--store moved");
+    world.run("token keep --all --store moved");
+    world.kill("agg");
+    run_shell(&world, "cp -a moved snapshot");
+    world.resume("auth-1", "--store auth-1");
+    world.resume("agg", "--store moved");
+    world.run("token revoke anna --store moved");
+    world.kill("agg");
+    run_shell(&world, "rm -f moved/store.sqlite-*; cp snapshot/store.sqlite* moved");
+    let start =
+        format!("aggregator --listen 127.0.0.1:0 --authority {} --store moved", world.authority);
+    assert!(world.fail(&start).contains("STORE_ROLLED_BACK"));
+    world.resume("agg", "--store moved");
+    assert!(is_suspended(&world, "anna"));
+}
+
+#[test]
 fn a_lost_sum_fails_every_backup_until_its_job_is_deleted() {
     let mut world = ProcessDeployment::start();
     let (job, data) = create_long_sum(&world);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::http::HeaderMap;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_runtime::caller::Subject;
 
 use super::tokens::CallerRole;
 use super::{AccessGuard, AuthenticatedCaller, OPERATOR, Principal};
@@ -23,6 +24,15 @@ impl AccessGuard {
         if !self.is_open() {
             drop(self.is_confirmed.subscribe().wait_for(|is_confirmed| *is_confirmed).await);
         }
+    }
+
+    /// Returns whether a caller may act as the aggregator.
+    pub(crate) async fn is_aggregator(&self, headers: &HeaderMap) -> bool {
+        self.is_open()
+            || matches!(
+                self.authenticate(headers).await,
+                Ok(Some((Principal::Peer(Subject::Aggregator), _)))
+            )
     }
 
     /// Authenticates a caller, but fails for a token that may have been revoked. The operator at the

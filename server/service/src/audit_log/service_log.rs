@@ -28,7 +28,7 @@ use serde_json::json;
 use tokio::sync::{Mutex, MutexGuard, watch};
 
 use super::redaction;
-use crate::access::POSITION_HEADER;
+use crate::access::{AccessGuard, POSITION_HEADER};
 use crate::http::Problem;
 
 /// The action of the event that starts a log.
@@ -427,10 +427,15 @@ impl ServiceLog {
         Ok(newest)
     }
 
-    /// As [`Self::check_known`], for the checkpoint that a request presents. The same one is checked once.
-    pub async fn check_presented(&self, headers: &HeaderMap) -> Result<(), Problem> {
+    /// As [`Self::check_known`], for the checkpoint that the aggregator presents. The same one is checked once.
+    pub async fn check_presented(
+        &self,
+        guard: &AccessGuard,
+        headers: &HeaderMap,
+    ) -> Result<(), Problem> {
         let Some(header) = headers.get(POSITION_HEADER) else { return Ok(()) };
-        if *self.presented.lock().await != header.as_bytes() {
+        let is_new = *self.presented.lock().await != header.as_bytes();
+        if is_new && guard.is_aggregator(headers).await {
             let note = hex::decode(header).ok().and_then(|note| String::from_utf8(note).ok());
             self.check_known(note.as_slice()).await?;
             *self.presented.lock().await = header.as_bytes().to_vec();
