@@ -30,7 +30,6 @@ use quorate_protocols::wire::{Name, Signed, decode, encode};
 use quorate_runtime::internal::PositionCounter;
 use tokio::time::{sleep, timeout};
 
-use super::ending::ENDED;
 use super::log_records::{CHECKPOINT, CosignerRoster, DURING, LOG_KEY, ROSTER, UNLOGGED};
 use super::records::{CONVERGED, MACHINE, RESULT};
 use super::state::AGGREGATOR;
@@ -105,14 +104,11 @@ impl PartyCore {
 
     /// Returns whether the store holds the end of a job.
     async fn has_finished(&self, job: &str) -> Result<bool, PartyError> {
-        let marks = [CONVERGED, SIGNED_MODEL, ENDED].map(|kind| (kind, job));
-        if self.store.get_records(&marks).await?.iter().any(Option::is_some) {
-            return Ok(true);
-        }
+        let marks = self.store.get_records(&[(CONVERGED, job), (SIGNED_MODEL, job)]).await?;
         let host = Host::<PartyJob>::load(&self.store, MACHINE, job).await?;
         // A payments job has no rounds of sums.
         let has_all = |own: &PartyJob| own.next_round() >= own.manifest().workload.rounds().max(1);
-        Ok(host.as_deref().is_some_and(has_all))
+        Ok(marks.iter().any(Option::is_some) || host.as_deref().is_some_and(has_all))
     }
 
     /// Runs `work` on a job as [`PartyCore::telling`] does, and cosigns the logs meanwhile.

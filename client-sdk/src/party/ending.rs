@@ -17,7 +17,7 @@ use crate::api::{Hex32, JobOutcome};
 use crate::store::{Batch, StoreError};
 
 /// Kind of the records of [`EndedJob`], by job.
-pub(super) const ENDED: &str = "job-ended";
+const ENDED: &str = "job-ended";
 /// How the namespaces of a round's inputs and partial decryptions begin, after the job.
 const ROUND_SPACES: [&str; 2] = ["round-", "share-"];
 
