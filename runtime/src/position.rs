@@ -129,6 +129,25 @@ pub async fn is_behind(store: &Store) -> Result<bool, StoreError> {
 /// Returns the writes by which a store that handles its restore skips the positions that it has lost,
 /// so that it reacts only once. Counters grow far more slowly than the clock.
 pub fn skip_lost_positions() -> Batch {
-    let settled = PendingExchange::Announcement.end().and(PendingExchange::Move.end());
-    settled.del_record(BEHIND, "").put_record(POSITION, FLOOR, encode(&now_ms()))
+    PendingExchange::Move.end().del_record(BEHIND, "").put_record(
+        POSITION,
+        FLOOR,
+        encode(&now_ms()),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PendingExchange::{Announcement, Move};
+    use super::*;
+
+    #[tokio::test]
+    async fn an_announcement_outlives_an_unproved_move() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).await.unwrap();
+        store.commit(Move.begin(vec![1]).and(Announcement.begin(vec![2]))).await.unwrap();
+        store.commit(skip_lost_positions()).await.unwrap();
+        assert_eq!(Move.read(&store).await.unwrap(), None);
+        assert_eq!(Announcement.read(&store).await.unwrap(), Some(vec![2]));
+    }
 }

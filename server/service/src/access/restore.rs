@@ -98,7 +98,8 @@ async fn suspend_jobs(store: &Store) -> anyhow::Result<Batch> {
     let suspend = |batch: Batch, job: &String| batch.put_record(SUSPENDED_JOB, job, Vec::new());
     let batch = jobs.iter().fold(Batch::new(), suspend);
     if store.is_shared() || is_declared_restored(store).await? {
-        return Ok(batch.and(skip_lost_positions()));
+        // A copy that announced a position of the original would make the original behind.
+        return Ok(batch.and(skip_lost_positions()).and(PendingExchange::Announcement.end()));
     }
     let valid = tokens::load(store).await?.into_values().filter(|token| !token.is_suspended);
     let tokens = valid.map(|token| token.name).collect();
