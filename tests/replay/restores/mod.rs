@@ -195,6 +195,9 @@ pub(crate) async fn play(folder: &Path, seed: u64) -> Result<()> {
     }
     attempt.make(&mut fleet).await?;
     let stopped = fleet.take_stopped().await?;
+    // A later snapshot of another role may contain its newest position.
+    let is_behind = mishap == Mishap::Snapshot && (at == AGGREGATOR || moment.is_zero());
+    ensure!(!is_behind || stopped == [at], "the role is behind, but did not stop");
     if !stopped.is_empty() {
         ensure!(stopped == [at] && mishap != Mishap::Move, "{stopped:?} lost nothing, but stopped");
         if can_react {
