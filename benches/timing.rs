@@ -1,4 +1,4 @@
-//! Whether the time of share computation depends on the share, and that of encryption on the values.
+//! Whether the time of a computation depends on a key share, on the encrypted values, or on the noise drawn.
 //!
 //! The method is Reparaz, Balasch and Verbauwhede's (*Dude, is my code constant time?*, DATE 2017):
 //! one class of calls has a fixed secret, the other random ones, in random order; Welch's t-test
@@ -16,6 +16,9 @@ use std::io;
 use dudect_bencher::ctbench::{BenchFn, BenchMetadata, BenchName, BenchOpts, run_benches_console};
 use dudect_bencher::rand::{Rng, RngExt, SeedableRng};
 use dudect_bencher::{BenchRng, Class, CtRunner};
+use quorate_crypto::dp::{DiscreteGaussian, Ratio};
+use quorate_crypto::search::private::GumbelRule;
+use quorate_crypto::search::{NoiseLots, derive_gaussians};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Ring, SumShape};
 use quorate_crypto::threshold::conformance::KeyFixture;
@@ -24,6 +27,7 @@ use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::paillier::testkit::{INSECURE_TEST_PRIMES, dealer_from_primes};
 use quorate_crypto::threshold::paillier::{PAILLIER, PAILLIER_512_INSECURE};
 use quorate_crypto::threshold::{CipherSum, ReplyBinding, ThresholdScheme};
+use rand_chacha::ChaCha20Rng;
 use zeroize::Zeroizing;
 
 /// Holders of the key; the first one's share is the fixed one.
@@ -186,6 +190,45 @@ fn elgamal_select<const SAMPLES: usize>(runner: &mut CtRunner, rng: &mut BenchRn
     choice(runner, rng, SAMPLES, true);
 }
 
+/// Draws of noise, in two classes by whether `is_large` returns true.
+fn time_noise(
+    (runner, rng): (&mut CtRunner, &mut BenchRng),
+    samples: usize,
+    is_large: impl Fn(&Secret<[u8; 32]>) -> bool,
+) {
+    // All draws are classed first, so that the processor has forgotten their branches.
+    let seeds = (0..samples).map(|_| Secret::new(random(rng)));
+    let classed =
+        seeds.map(|seed| (if is_large(&seed) { Class::Left } else { Class::Right }, seed));
+    for (class, seed) in Vec::from_iter(classed) {
+        runner.run_one(class, || is_large(&seed));
+    }
+}
+
+fn noise_gumbel<const SAMPLES: usize>(runner: &mut CtRunner, rng: &mut BenchRng) {
+    let rule = GumbelRule::with_scale(1000.0).unwrap();
+    time_noise((runner, rng), SAMPLES, |seed| {
+        let lots = NoiseLots::derive_gumbels(seed, rule, (1, 1));
+        // The median of a draw is about 5,200.
+        NoiseLots::add_gumbels(&[lots.clone(), lots.clone(), lots])[0] > 3 * 5200
+    });
+}
+
+fn noise_gaussian<const SAMPLES: usize>(runner: &mut CtRunner, rng: &mut BenchRng) {
+    let variance = 144.try_into().unwrap();
+    time_noise((runner, rng), SAMPLES, |seed| derive_gaussians(seed, variance, 1)[0].abs() > 8);
+}
+
+/// The parties' exact sampler, whose time depends on the noise.
+fn noise_control<const SAMPLES: usize>(runner: &mut CtRunner, rng: &mut BenchRng) {
+    let noise = DiscreteGaussian::new(Ratio { num: 144, den: 1 }).unwrap();
+    time_noise((runner, rng), SAMPLES, |seed| {
+        let mut draws = [0];
+        noise.add_to(&mut ChaCha20Rng::from_seed(*seed.expose()), &mut draws);
+        draws[0].abs() > 8
+    });
+}
+
 /// A comparison that stops at the first difference.
 fn control<const SAMPLES: usize>(runner: &mut CtRunner, rng: &mut BenchRng) {
     let secret = [0u8; 4096];
@@ -204,12 +247,14 @@ fn control<const SAMPLES: usize>(runner: &mut CtRunner, rng: &mut BenchRng) {
 fn main() -> io::Result<()> {
     let mut arguments = std::env::args().skip(1).skip_while(|argument| argument != "--measure");
     if arguments.next().is_none() {
-        let all: [BenchFn; 7] = [
+        let all: [BenchFn; 9] = [
             control::<FEW>,
             elgamal_share::<FEW>,
             elgamal_encrypt::<FEW>,
             elgamal_or::<FEW>,
             elgamal_select::<FEW>,
+            noise_gaussian::<FEW>,
+            noise_gumbel::<FEW>,
             paillier_512_share::<FEW>,
             paillier_512_encrypt::<FEW>,
         ];
@@ -217,12 +262,15 @@ fn main() -> io::Result<()> {
         println!("timing: {} functions ran; --measure measures them", all.len());
         return Ok(());
     }
-    let all: [(&'static str, BenchFn); 9] = [
+    let all: [(&'static str, BenchFn); 12] = [
         ("control", control::<100_000>),
         ("elgamal_share", elgamal_share::<100_000>),
         ("elgamal_encrypt", elgamal_encrypt::<100_000>),
         ("elgamal_or", elgamal_or::<50_000>),
         ("elgamal_select", elgamal_select::<50_000>),
+        ("noise_control", noise_control::<1_000_000>),
+        ("noise_gaussian", noise_gaussian::<1_000_000>),
+        ("noise_gumbel", noise_gumbel::<1_000_000>),
         ("paillier_512_share", paillier_512_share::<20_000>),
         ("paillier_512_encrypt", paillier_512_encrypt::<50_000>),
         ("paillier_share", paillier_share::<200>),

@@ -1,110 +1,90 @@
 //! Implements the Gumbel noise of the [exponential mechanism](super::private), with integers only.
 //!
-//! Minus the logarithm of an exponential variable is a Gumbel variable. The exponential variable
-//! comes from comparisons of uniform numbers (von Neumann, "Various techniques used in connection
-//! with random digits", 1951). A draw differs from the exact variable by less than 1.1 steps, unless
-//! the exponential variable is beyond the [`OCTAVES`], which has a probability below 2^-99.
+//! If u is uniform, then -ln(1 - u) is an exponential variable, and minus its logarithm is a Gumbel
+//! variable. A draw lies less than 1.3 below the exact variable, and less than 0.3 above it. The
+//! exceptions are u < 2^-100 and 1 - u < 2^-105, which have a probability below 2^-99.
 //!
 //! # Security
-//! The time of a draw depends on its value, as in [`crate::dp::sample`]. An evaluator draws all
-//! noise of a round at once, so its peers see only the sum of these times.
+//! Every draw takes the same steps, because the aggregator can repeat a request and time the answers.
 
-use zeroize::Zeroizing;
+use subtle::Choice;
 
+use super::fractions::multiply;
 use super::private::{GumbelRule, OCTAVES};
-use crate::fe::keystream::Keystream;
-use crate::secret::Secret;
-use crate::sum::PadSuite;
 
-/// Fractional bits of a logarithm.
+/// Bits to which the exponential variable and its logarithm are computed.
 const LOG_BITS: u32 = 28;
-const BLOCK_BYTES: usize = 4096;
+/// With so many leading zeros in u, two terms of the series of -ln(1 - u) suffice.
+const SMALL_BITS: u32 = LOG_BITS / 2;
+/// Fractional bits of log2(1 - u), which has up to [`SMALL_BITS`] leading zeros.
+const INNER_BITS: u32 = LOG_BITS + SMALL_BITS;
+/// ln 2, in units of 2^-64.
+const LN_2: u128 = 0xb172_17f7_d1cf_79ab;
 
-/// A stream of Gumbel variables.
-pub(super) struct GumbelSampler {
-    rule: GumbelRule,
-    stream: Keystream,
-    block: Zeroizing<[u8; BLOCK_BYTES]>,
-    used: usize,
-}
-
-/// Returns log2 of a positive number, rounded down. Each squaring gives one fractional bit.
-fn find_log(number: u128) -> u64 {
+/// Returns log2 of a positive number, rounded down to so many fractional `bits`. Each squaring gives one.
+fn find_log(number: u128, bits: u32) -> u64 {
     let mut log = u64::from(number.ilog2());
-    let mut mantissa = number << number.leading_zeros() >> 64;
-    for _ in 0..LOG_BITS {
-        let square = mantissa * mantissa;
-        let bit = u8::from(square >> 127 == 1);
-        (log, mantissa) = (2 * log + u64::from(bit), square >> (63 + bit));
+    let mut mantissa = (number << number.leading_zeros() >> 64) as u64;
+    for _ in 0..bits {
+        let square = (u128::from(mantissa).pow(2) >> 64) as u64;
+        let bit = square >> 63;
+        (log, mantissa) = (2 * log + bit, square << (1 - bit));
     }
     log
 }
 
-impl GumbelSampler {
-    pub(super) fn new(rule: GumbelRule, seed: &Secret<[u8; 32]>) -> Self {
-        let stream = Keystream::new(PadSuite::Aes256Ctr, seed.expose());
-        Self { rule, stream, block: Zeroizing::new([0; BLOCK_BYTES]), used: BLOCK_BYTES }
-    }
-
-    fn draw_uniform(&mut self) -> u128 {
-        if self.used == BLOCK_BYTES {
-            self.stream
-                .write(&mut *self.block)
-                .unwrap_or_else(|_| unreachable!("a round uses far fewer than 2^38 bytes"));
-            self.used = 0;
-        }
-        self.used += 16;
-        u128::from_le_bytes(self.block.as_chunks().0[self.used / 16 - 1])
-    }
-
-    /// Returns a fraction x, if a falling run from it has an odd length. That has probability e^-x.
-    fn try_fraction(&mut self) -> Option<u128> {
-        let first = self.draw_uniform();
-        let (mut last, mut is_odd) = (first, true);
-        loop {
-            let next = self.draw_uniform();
-            if next >= last {
-                return is_odd.then_some(first);
-            }
-            (last, is_odd) = (next, !is_odd);
-        }
-    }
-
-    /// Returns a Gumbel variable plus a constant, with which it is not negative.
-    pub(super) fn draw(&mut self) -> u32 {
-        let [above, below] = OCTAVES;
-        let mut tries = (0..1u128 << above).map(|whole| Some((whole, self.try_fraction()?)));
-        // The variable in fixed point, and the octave at which the noise would be 0.
-        let (variable, top) = match tries.find_map(|found| found) {
-            Some((0, fraction)) => (fraction.max(1 << (u128::BITS - below)), u128::BITS + above),
-            Some((whole, fraction)) => {
-                (whole << (u128::BITS - above) | fraction >> above, u128::BITS)
-            }
-            None => return 0,
-        };
-        let octaves = (u64::from(top) << LOG_BITS) - find_log(variable);
-        u32::try_from((octaves * u64::from(self.rule.steps)) >> LOG_BITS).unwrap_or(u32::MAX)
-    }
+/// Returns the Gumbel variable of a `uniform` fraction, plus a constant with which it is not negative.
+pub(super) fn find_gumbel(rule: GumbelRule, uniform: u128) -> u32 {
+    let [above, below] = OCTAVES;
+    let uniform = uniform.clamp(1 << (u128::BITS - below), u128::MAX - 1);
+    // The exponential variable has 128 fractional bits if it is small, and otherwise `above` fewer.
+    let small = uniform.wrapping_add(multiply(uniform, uniform) / 2);
+    let large = (u64::from(u128::BITS) << INNER_BITS) - find_log(!uniform, INNER_BITS);
+    let large = (u128::from(large) * LN_2) << (u64::BITS - above - INNER_BITS);
+    // `Choice` keeps the compiler from branching on this bit.
+    let is_small = Choice::from(u8::from(uniform >> (u128::BITS - SMALL_BITS) == 0)).unwrap_u8();
+    let variable = large ^ ((large ^ small) & u128::from(is_small).wrapping_neg());
+    let top = u128::BITS + above * u32::from(is_small);
+    let octaves = (u64::from(top) << LOG_BITS) - find_log(variable, LOG_BITS);
+    u32::try_from((octaves * u64::from(rule.steps)) >> LOG_BITS).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::fractions::FractionStream;
+    use super::super::private::MOST_STEPS;
     use super::*;
+    use crate::secret::Secret;
 
     #[test]
-    fn the_logarithm_is_exact_to_its_last_bit() {
-        for number in (0..125).flat_map(|shift| [4u128, 5, 7].map(|odd| (odd << shift) - 1)) {
-            let error = (number as f64).log2() * f64::from(1 << LOG_BITS) - find_log(number) as f64;
-            assert!((-0.001..1.001).contains(&error), "{number}: {error}");
+    fn a_draw_is_close_to_the_exact_variable_far_into_both_tails() {
+        let (rule, mut stream) =
+            (GumbelRule { steps: MOST_STEPS }, FractionStream::new(&Secret::new([3; 32])));
+        let check = |uniform: u128, exponential: f64| {
+            let exact = (f64::from(OCTAVES[0]) - exponential.log2()) * f64::from(rule.steps);
+            let error = f64::from(find_gumbel(rule, uniform)) - exact;
+            assert!((-1.3..0.3).contains(&error), "{uniform}: {error}");
+        };
+        for zeros in (1..105).cycle().take(20_000) {
+            let end = (stream.draw() | 1 << 127) >> zeros;
+            // The exact variable can lie anywhere between two fractions.
+            for exact in [end, end + 1].map(|end| end as f64 / 2f64.powi(128)) {
+                check(!end, -exact.ln());
+                if zeros < OCTAVES[1] {
+                    check(end, -(-exact).ln_1p());
+                }
+            }
         }
+        assert_eq!(find_gumbel(rule, 0), (OCTAVES[0] + OCTAVES[1]) * rule.steps);
+        assert!(find_gumbel(rule, u128::MAX) < rule.steps);
     }
 
     #[test]
     fn draws_have_the_distribution_function_of_gumbel() {
         const DRAWS: usize = 200_000;
         let rule = GumbelRule::with_scale(40_000.0).unwrap();
-        let mut sampler = GumbelSampler::new(rule, &Secret::new([1; 32]));
-        let mut draws = Vec::from_iter((0..DRAWS).map(|_| sampler.draw()));
+        let mut stream = FractionStream::new(&Secret::new([1; 32]));
+        let mut draws = Vec::from_iter((0..DRAWS).map(|_| find_gumbel(rule, stream.draw())));
         draws.sort_unstable();
         for (rank, draw) in draws.into_iter().enumerate() {
             let standard = (f64::from(draw) - f64::from(OCTAVES[0] * rule.steps)) / rule.scale();

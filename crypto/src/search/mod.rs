@@ -13,7 +13,9 @@
 
 pub mod checked;
 mod circuit;
+mod fractions;
 mod gates;
+mod gaussian;
 mod gumbel;
 mod inputs;
 mod lanes;
@@ -28,6 +30,7 @@ mod tests;
 
 use core::ops::Range;
 
+pub use gaussian::derive_gaussians;
 pub use noise::{MOST_NOISE_BITS, NodeNoise, NoiseLots};
 pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps, read_winner};
 pub use secrets::{RunSecret, SEAL_BYTES, SecretUse, expand_words};

@@ -6,7 +6,8 @@
 
 use zeroize::Zeroizing;
 
-use super::gumbel::GumbelSampler;
+use super::fractions::FractionStream;
+use super::gumbel::find_gumbel;
 use super::private::GumbelRule;
 use crate::fe::keystream::Keystream;
 use crate::secret::Secret;
@@ -50,9 +51,9 @@ impl NoiseLots {
         rule: GumbelRule,
         (nodes, candidates): (usize, usize),
     ) -> Self {
-        let mut sampler = GumbelSampler::new(rule, seed);
+        let mut stream = FractionStream::new(seed);
         let mut bytes = Zeroizing::new(vec![0; 4 * nodes * candidates]);
-        bytes.as_chunks_mut().0.fill_with(|| sampler.draw().to_le_bytes());
+        bytes.as_chunks_mut().0.fill_with(|| find_gumbel(rule, stream.draw()).to_le_bytes());
         Self { bytes, width: candidates }
     }
 

@@ -30,7 +30,7 @@ pub const FOLD_EDGES: [i64; 4] = [
 /// The octaves of the exponential variables above 1, and below 1.
 pub(super) const OCTAVES: [u32; 2] = [7, 100];
 /// With more steps in an octave, the noise would exceed 30 bits.
-const MOST_STEPS: u32 = 1 << 23;
+pub(super) const MOST_STEPS: u32 = 1 << 23;
 
 /// The size of the noise that each share adds to every score.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,16 +4,14 @@
 //! A server knows two shares, so the noise of the third must suffice. A share's seed follows from
 //! a secret key and the label, so every run of a round has the same noise unless a server cheats.
 
-use quorate_crypto::dp::{DiscreteGaussian, Ratio};
+use quorate_crypto::dp::Ratio;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::search::checked::Share;
 use quorate_crypto::search::private::choose_vartime;
-use quorate_crypto::search::{NodeNoise, NoiseLots, SearchRule, SearchShape};
+use quorate_crypto::search::{NodeNoise, NoiseLots, SearchRule, SearchShape, derive_gaussians};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::Label;
-use rand_chacha::ChaCha20Rng;
-use rand_core::SeedableRng as _;
 use zeroize::Zeroizing;
 
 use super::super::round::{CERTIFICATE_BYTES, HEAD, SealedRound, TAG_WORDS, read_result};
@@ -63,17 +61,19 @@ impl CheckedRound {
         // than one draw against any server.
         let factor =
             if share == Share::SearcherAndDealer && !self.is_private() { 2.0 } else { 1.0 };
-        let mut rng = ChaCha20Rng::from_seed(*derive("quorate/count-noise/1").expose());
-        let mut draw = |variance: f64, words: usize| {
-            let noise = Ratio::above(factor * variance, 0).and_then(DiscreteGaussian::new);
-            let noise =
-                noise.map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
-            Ok::<_, Rejection>(Vec::from_iter((0..words).map(|_| noise.sample(&mut rng))))
+        let draw = |domain, variance: f64, words| {
+            let whole =
+                Ratio::above(factor * variance, 0).ok().and_then(|own| own.num.try_into().ok());
+            let fail = || Rejection::new(Code::BadManifest, "the noise's variance is out of range");
+            whole
+                .map(|variance| derive_gaussians(&derive(domain), variance, words))
+                .ok_or_else(fail)
         };
-        let counts = Zeroizing::new(draw(self.layout.variance as f64, part.words[0].len())?);
+        let counts =
+            draw("quorate/count-noise/1", self.layout.variance as f64, part.words[0].len())?;
         let of_loss = self.layout.loss_variance.filter(|_| part.nodes.contains(&0));
-        let loss =
-            of_loss.map(|variance| draw(variance, 1)).transpose()?.into_iter().flatten().sum();
+        let loss = of_loss.map(|variance| draw("quorate/loss-noise/1", variance, 1)).transpose()?;
+        let loss = loss.map_or(0, |draws| draws.iter().sum());
         let (seed, nodes) = (derive("quorate/node-noise/1"), part.shape.nodes);
         let lots = match self.shape.rule {
             SearchRule::Private(rule) => {

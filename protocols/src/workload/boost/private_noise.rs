@@ -54,13 +54,13 @@ mod tests {
 
     use super::*;
 
-    /// A job has fewer than 2^33 draws, and each is cut off with a probability below 2^-99.
+    /// A share has fewer than 2^36 draws, and each is cut off with a probability below 2^-99.
     #[test]
     fn the_margin_pays_for_the_truncation_of_the_noise() {
         for epsilon in [0.01, 0.1, 1.0, 4.0, 10.0] {
             for delta in [1e-12, 1e-6, 1e-3] {
                 let rho = rho_of_sigma(MARGIN * sigma_for_zcdp(epsilon, 1, delta));
-                let truncation = libm::exp2(33.0 - 99.0) * (1.0 + libm::exp(epsilon));
+                let truncation = libm::exp2(36.0 - 99.0) * (1.0 + libm::exp(epsilon));
                 assert!(delta_zcdp(rho, epsilon) + truncation < delta, "{epsilon} {delta}");
             }
         }
