@@ -285,12 +285,9 @@ async fn sweep<M: ServedMachine>(aggregator: &Aggregator, job: &Hash) -> Result<
     let (live, has_histograms) = M::driver(aggregator).read(job, look).await?;
     listed.retain(|(.., label)| !live.contains(label));
     let over: HashSet<Label> = listed.iter().map(|(.., label)| *label).collect();
-    let owns_files = !aggregator.shares_files(job).await?;
     for label in over {
         for space in [uploads_space(job, &label), key_space(job, &label)] {
-            if owns_files {
-                store.blobs().delete_namespace(&space).await?;
-            }
+            aggregator.erase_own_files(job, &space).await?;
             aggregator.at_hand.forget(&space);
         }
     }

@@ -18,7 +18,7 @@ use super::records::{
     common_space, key_space, result_space, state_space, upload_space,
 };
 use super::rounds::record_key;
-use super::submissions::split_record;
+use super::submissions::{split_record, upload_key};
 
 /// The namespaces of vectors, by the kind and the key of their records.
 type NeededFiles = BTreeMap<(&'static str, String), String>;
@@ -51,7 +51,10 @@ async fn list_needed<M: ServedMachine>(copy: &Path, kind: &str) -> Result<Needed
                     needed.insert((kind, key.clone()), key_space(&job, label));
                 }
                 if status.submitted.contains(name) || machine.is_shown(label, name) {
-                    needed.insert((UPLOAD, key), upload_space(&job, label, name));
+                    needed.insert(
+                        (UPLOAD, upload_key(&job, label, name)),
+                        upload_space(&job, label, name),
+                    );
                 }
             }
         }

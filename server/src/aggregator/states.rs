@@ -81,9 +81,7 @@ pub(super) async fn keep(
     old.retain(|of| *of < round);
     old.pop();
     for old in old {
-        if !aggregator.shares_files(job).await? {
-            store.blobs().delete_namespace(&state_space(job, old)).await?;
-        }
+        aggregator.erase_own_files(job, &state_space(job, old)).await?;
         batch = batch.del_record(MODEL_STATE, &record_key(job, old));
     }
     Ok(batch)

@@ -150,8 +150,7 @@ async fn erase_if_late(
         Err(error) => error.is_unknown_job(),
     };
     if is_late {
-        let space = upload_space(job, label, party);
-        aggregator.store().blobs().delete_namespace(&space).await?;
+        aggregator.erase_own_files(job, &upload_space(job, label, party)).await?;
     }
     Ok(())
 }
@@ -399,7 +398,7 @@ pub(super) async fn check_reply(
     // The record last: until it is gone, no other upload of this party can begin.
     aggregator.spools.lock().unwrap_or_else(PoisonError::into_inner).remove(at);
     let store = aggregator.store();
-    store.blobs().delete_namespace(&upload_space(job, label, party)).await?;
+    aggregator.erase_own_files(job, &upload_space(job, label, party)).await?;
     store.commit(Batch::new().del_record(UPLOAD, &upload_key(job, label, party))).await?;
     Err(rejection.into())
 }

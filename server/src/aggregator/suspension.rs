@@ -52,6 +52,14 @@ impl Aggregator {
         Ok(self.store().is_shared() && self.is_inherited(job).await?)
     }
 
+    /// Erases a namespace of a job's files, unless another database may need them.
+    pub(super) async fn erase_own_files(&self, job: &Hash, space: &str) -> Result<(), StoreError> {
+        if self.shares_files(job).await? {
+            return Ok(());
+        }
+        self.store().blobs().delete_namespace(space).await
+    }
+
     /// Fails if another database may need the files of a job.
     pub(super) async fn check_own_files(&self, job: &Hash) -> Answer<()> {
         if self.shares_files(job).await? {
