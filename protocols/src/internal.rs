@@ -13,8 +13,8 @@ pub use crate::tlog::internal::{
     format_during, format_reused, format_totals, select_log_keys,
 };
 pub use crate::workload::boost::rules::{
-    BLURRED_EDITION, Binning, Growth, LAST_EDITION, PRIVATE_EDITION, SEALED_EDITION, Splitting,
-    TreeRules,
+    BLURRED_EDITION, Binning, Growth, LAST_EDITION, PRIVATE_EDITION, SEALED_EDITION,
+    SEQUENTIAL_EDITION, Splitting, TreeRules,
 };
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, are_ends, centre_range, find_ends, power_above,

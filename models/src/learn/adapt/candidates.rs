@@ -1,5 +1,6 @@
 //! Trains the candidates of an adaptation, and measures them on the validation rows.
 
+use quorate_protocols::internal::SEQUENTIAL_EDITION;
 use quorate_protocols::workload::{
     BoostSpec, ColumnRole, DEFAULT_CODE, MIN_TABLE_ROWS, Schema, Workload,
 };
@@ -17,8 +18,6 @@ use super::{AdaptEvent, Candidate};
 /// The numbers of own trees that are tried, for as long as the validation loss falls.
 const TREE_COUNTS: [u32; 5] = [20, 40, 80, 160, 320];
 const OWN_DEPTH: u32 = 4;
-/// The edition in which each tree waits for the one before, which costs a party on its own nothing.
-const SEQUENTIAL_EDITION: u8 = 2;
 
 /// Returns the settings of a party's own trees over `schema`, whose scores have the meaning of the `shared` ones.
 pub(super) fn choose_settings(shared: &BoostSpec, schema: Schema, rows: usize) -> BoostSpec {
@@ -26,6 +25,7 @@ pub(super) fn choose_settings(shared: &BoostSpec, schema: Schema, rows: usize) -
     BoostSpec {
         trees: TREE_COUNTS[TREE_COUNTS.len() - 1],
         depth: OWN_DEPTH,
+        // Waiting for the previous tree costs a party on its own nothing.
         edition: SEQUENTIAL_EDITION,
         class_weights: shared.class_weights.clone(),
         max_rows: (rows as u64).max(MIN_TABLE_ROWS),

@@ -6,7 +6,7 @@ use super::BoostSpec;
 /// The rules of the first released trees.
 pub(crate) const FIRST_EDITION: u8 = 1;
 /// The latest rules under which trees grow one after another.
-pub(super) const SEQUENTIAL_EDITION: u8 = 2;
+pub const SEQUENTIAL_EDITION: u8 = 2;
 /// The latest rules under which one tree of each output begins in every round.
 pub(super) const STAGGERED_EDITION: u8 = 3;
 /// The latest rules of exact trees; see [`BoostSpec::edition`].
