@@ -213,9 +213,7 @@ pub enum StoreError {
     #[error("{} was used with another database; correct --database, or choose a new --store", .0.display())]
     OtherDatabase(PathBuf),
     /// The program was built without PostgreSQL.
-    #[error(
-        "this program was built without PostgreSQL; run `quorate authority`, built with the feature `shared`"
-    )]
+    #[error("this program was built without PostgreSQL; build it with the feature `shared`")]
     NoPostgres,
     /// The database of a shared store cannot be used.
     #[error(

@@ -273,7 +273,9 @@ fn no_probe_kills_a_standby_or_a_party() {
         "role=party,cron.schedule=@daily,settings.data=/tmp/rows.csv,settings.auto-join=true",
     ] {
         let Some(pod) = chart.pod("one", &[values]) else { return };
-        for key in ["command", "livenessProbe", "startupProbe"] {
+        let is_small = pod.container()["command"][0] == "/quorate-authority";
+        assert_eq!(is_small, values.starts_with("role=authority"));
+        for key in ["livenessProbe", "startupProbe"] {
             assert!(pod.container().get(key).is_none(), "{values}: {key}");
         }
         ok(&pod.program().args(pod.arguments()).arg("--help").output().unwrap());

@@ -45,7 +45,7 @@ spec:
     - name: quorate
       image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
       imagePullPolicy: {{ .Values.image.pullPolicy }}
-      {{- if and (eq .Values.role "authority") (not $standby) }}
+      {{- if eq .Values.role "authority" }}
       command: [/quorate-authority]
       {{- end }}
       args:

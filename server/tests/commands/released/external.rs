@@ -34,11 +34,10 @@ fn an_authority_in_postgresql_keeps_its_books_and_finishes_its_jobs() {
     let mut world = StoredDeployment::unpack("postgres");
     let database = restore_dump(&world, "auth-1.sql");
 
-    // The program `quorate-authority` has no PostgreSQL client.
     let flags = "authority --name auth-1 --any-data-set --listen 127.0.0.1:24731 --store auth-1 \
                  --store-key auth-1.key --database";
-    let mut authority = crate::quorate();
-    authority.args(flags.split(' ')).arg(&database).current_dir(world.testbed.folder());
+    let mut authority = world.testbed.command(flags);
+    authority.arg(&database);
     world.testbed.serve_command("auth-1", &mut authority);
     world.testbed.aggregator("aggregator", &[]).at("127.0.0.1:24730").serve();
     world.accept_copy();

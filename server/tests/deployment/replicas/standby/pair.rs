@@ -70,8 +70,9 @@ impl AuthorityPair {
     /// Returns the command of a process, without the flags of its store.
     pub(super) fn command(&self, testbed: &Testbed, copy: usize) -> Command {
         testbed.write("key", &"k".repeat(32));
-        let mut command = isolated_command(&testbed.program);
-        command.current_dir(testbed.folder()).args(["authority", "--name", self.name]);
+        let (program, flag) = testbed.choose_program("authority --name");
+        let mut command = isolated_command(program);
+        command.current_dir(testbed.folder()).args(flag.split(' ')).arg(self.name);
         command.args(["--listen", &self.addresses[copy].to_string()]);
         command
     }
