@@ -1,11 +1,10 @@
 //! Parties that take longer than the grace for stragglers.
 
-use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 
 use anyhow::Result;
 use futures_util::future::try_join_all;
-use quorate_client::api::JobSpec;
+use quorate_client::api::{FrozenRound, JobSpec};
 use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::train::contribution;
 use quorate_client::trainer::LocalTraining;
@@ -16,11 +15,10 @@ use quorate_protocols::workload::{ModelSpec, TrainSpec};
 
 use crate::harness::Deployment;
 
-/// A party that may be slow in the round of means, and reports the rounds in which it is asked.
+/// A party that waits so many seconds in each of the first rounds.
 struct Trainer {
     data: Dataset,
-    is_slow: bool,
-    asked: Sender<u32>,
+    delays: &'static [u64],
 }
 
 impl LocalTraining for Trainer {
@@ -30,17 +28,16 @@ impl LocalTraining for Trainer {
         round: u32,
         state: &ModelState,
     ) -> Result<Contribution> {
-        if self.is_slow && round == 0 {
-            std::thread::sleep(Duration::from_secs(5));
+        if let Some(seconds) = self.delays.get(round as usize) {
+            std::thread::sleep(Duration::from_secs(*seconds));
         }
-        self.asked.send(round)?;
         let (rows, body) = contribution(&job.workload, &job.code, state, &self.data, "", round)?;
         Ok(Contribution { rows, body })
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_training_waits_for_parties_that_missed_the_round_of_means() -> Result<()> {
+/// Trains with six parties, three of which have the `delays`. Returns the members of each round.
+async fn count_members(grace_seconds: f64, delays: &'static [u64]) -> Result<Vec<usize>> {
     let services = Deployment::start().await?;
     let row = |row: usize| format!("{},{},{}\n", row % 17, row % 29, u8::from(row % 17 > 9));
     let rows = format!("a,b,y\n{}", String::from_iter((0..600).map(row)));
@@ -48,17 +45,30 @@ async fn a_training_waits_for_parties_that_missed_the_round_of_means() -> Result
     let schema = infer_schema(&table, "y", &Hints::default())?;
     let spec =
         TrainSpec { rounds: 6, ..TrainSpec::default_for(schema.clone(), ModelSpec::LOGISTIC) };
-    let (mut parties, (asked, rounds)) = (Vec::new(), channel());
+    let mut parties = Vec::new();
     for bank in 0..6 {
         let data = Dataset::new(&table, &schema, &Vec::from_iter((bank..600).step_by(6)))?;
-        let trainer = Trainer { data, is_slow: bank < 3, asked: asked.clone() };
+        let trainer = Trainer { data, delays: if bank < 3 { delays } else { &[] } };
         parties.push((services.party(&format!("bank-{bank}")).await?, trainer));
     }
-    let job = JobSpec { quorum: 3, grace_seconds: 2.0, ..JobSpec::of_training("slow", 6, spec) };
+    let job = JobSpec { quorum: 3, grace_seconds, ..JobSpec::of_training("slow", 6, spec) };
     let job = services.create(&job).await?;
     let runs = parties.into_iter().map(async |(party, trainer)| party.run(job, trainer).await);
     let ended = try_join_all(runs).await?;
     assert!(ended.iter().all(|own| own.model.hash() == ended[0].model.hash()));
-    assert_eq!(rounds.try_iter().filter(|round| *round == 1).count(), 6);
+    let url = format!("{}/v1/jobs/{job}/frozen", services.aggregator.url());
+    let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
+    Ok(frozen.iter().map(|round| round.members.len()).collect())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_rounds_wait_for_parties_that_are_not_yet_known_to_be_slow() -> Result<()> {
+    assert_eq!(count_members(4.0, &[5, 5]).await?[..2], [6, 6]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_training_waits_for_parties_that_missed_the_round_of_means() -> Result<()> {
+    assert_eq!(count_members(1.0, &[22]).await?[1], 6);
     Ok(())
 }

@@ -268,6 +268,10 @@ impl AggregatorJob {
         let round = attempt.open.fields.round;
         let stretch = find_full_stretch(round, self.charter.manifest.workload.rounds());
         let full = stretch.map_or(0, |_| self.paces.full_wait_ms(roster(), grace));
+        // Only the first round of training shows who is slow. Until then, all beyond the floor may be a tier.
+        let may_have_tier = roster().count() >= (self.floor() + LEAST_COMPANIONS) as usize;
+        let is_unmeasured = round <= 1 && self.trains(1) && may_have_tier;
+        let full = if is_unmeasured { full.max(grace.saturating_mul(LONGEST)) } else { full };
         let grace_for = |wait: u64| grace.max(wait.saturating_sub(self.open_for_ms(now_ms)));
         if !self.trains(round) {
             return grace_for(full);
