@@ -474,14 +474,16 @@ impl VerticalSpec {
             distinct("class", classes.iter())?;
         }
         if matches!(self.model.loss(), VerticalModel::Softmax) && self.outputs() < 3 {
-            return Err(WorkloadError::Real("softmax takes more than two classes:"));
+            return Err(WorkloadError::Missing(
+                "softmax needs more than two classes; use logistic",
+            ));
         }
         if let TargetKind::Real { offset, scale } = self.target_kind {
             real("target_kind.offset", offset, -1e15, 1e15)?;
             real("target_kind.scale", scale, 1e-15, 1e15)?;
             if !matches!(self.model.loss(), VerticalModel::Linear | VerticalModel::Boost(_)) {
-                return Err(WorkloadError::Real(
-                    "a real target takes a linear model, the others classes:",
+                return Err(WorkloadError::Missing(
+                    "this model needs classes; for a real target, use linear or boost",
                 ));
             }
         }
@@ -505,8 +507,8 @@ impl VerticalSpec {
             }
         }
         if self.static_features && self.selection > 0.0 {
-            return Err(WorkloadError::Real(
-                "static_features sends all columns, so set selection to 0:",
+            return Err(WorkloadError::Missing(
+                "static_features sends all columns; set selection = 0",
             ));
         }
         within("epochs", u64::from(self.epochs), 1, 10_000)?;
