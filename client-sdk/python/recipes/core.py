@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import random
+import zlib
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, TypeAlias, TypeVar
@@ -25,6 +26,8 @@ MAX_TOTAL = 2**61
 CLIP = 2**20
 #: Adam's usual 1e-8 would turn the rounding error of a zero gradient into a full step.
 ADAM_EPSILON = 1e-6
+#: How far the banks' checksums may differ, because processors round differently.
+CHECKSUM_TOLERANCE = 1e-3
 
 
 @dataclass(frozen=True)
@@ -48,6 +51,12 @@ class Table(Generic[Row]):
 
     rows: Sequence[Row]
     total: float
+
+    def __post_init__(self) -> None:
+        if not self.total > 0:
+            raise ValueError(
+                f"total is {self.total}; pass the number of rows at all banks, above 0"
+            )
 
     def with_rows(self, rows: Sequence[Other]) -> Table[Other]:
         """Returns a table with one derived row for each of these."""
@@ -77,9 +86,19 @@ class Plan:
     rate: float
     seed: int = 0
 
+    def __post_init__(self) -> None:
+        if self.steps < 0 or not self.rate > 0:
+            raise ValueError(f"{self} cannot train; pass positive steps and a positive rate")
+
 
 #: Returns the terms of the loss, given the current model and the step's number. No terms end the training.
 Objective: TypeAlias = Callable[[Module, int], Sequence[Term]]
+
+
+def check_shares(**shares: float) -> None:
+    for name, share in shares.items():
+        if not 0 < share <= 1:
+            raise ValueError(f"{name} is {share}; pass a share above 0 and at most 1")
 
 
 def seed_row(row: object, seed: object) -> random.Random:
@@ -113,9 +132,11 @@ def specify_job(
     )
 
 
-def add(job: Job, values: Tensor) -> Tensor:
-    """Returns the exact sum of all banks' `values`, in one round."""
+def add(job: Job, values: Tensor, checksum: float = 0.0) -> Tensor:
+    """Returns the exact sum of all banks' `values`, in one round. Fails unless all pass the same `checksum`."""
     values = values.detach()
+    if not values.isfinite().all():
+        raise ValueError("a value is not finite; lower the rate, or check the loss")
     if job is None:
         return values
     if isinstance(job, Noisy):
@@ -127,13 +148,16 @@ def add(job: Job, values: Tensor) -> Tensor:
         raise ValueError("the job has noise, but no row is clipped; pass Noisy(job, max_norm)")
     size, dim = values.numel(), job.spec["dim"]
     if size >= dim:
-        raise ValueError(f"the job has dim={dim}; create one with dim={size + 1}")
+        raise ValueError(f"the job has room for {dim - 1} values; create one with values={size}")
     vector = torch.zeros(dim, dtype=torch.float64)
     vector[:size] = (values.flatten().double() * SCALE).round()
     # A bank without rows sends zeros in every round, which the reuse guard would reject.
-    vector[-1] = job.next_round
-    total = torch.from_numpy(job.sum(vector).values[:size]).double() / SCALE
-    return total.view(values.shape).to(values)
+    vector[-1] = round(checksum * SCALE) + job.next_round
+    opened = job.sum(vector)
+    total = torch.from_numpy(opened.values).double() / SCALE
+    if abs(total[-1] / len(opened.members) - checksum) > CHECKSUM_TOLERANCE:
+        raise ValueError("the banks disagree; pass the same model, plan and totals at every bank")
+    return total[:size].view(values.shape).to(values)
 
 
 def add_losses(job: Job, model: Module, terms: Sequence[Term]) -> Tensor:
@@ -143,7 +167,9 @@ def add_losses(job: Job, model: Module, terms: Sequence[Term]) -> Tensor:
     return add(job, torch.tensor(own, dtype=torch.float64))
 
 
-def add_gradients(job: Job, model: Module, terms: Sequence[Term]) -> Tensor:
+def add_gradients(
+    job: Job, model: Module, terms: Sequence[Term], plan: Plan | None = None
+) -> Tensor:
     """Returns the gradient of the terms over all banks' rows as one vector, in one round."""
     if isinstance(job, Noisy):
         return _add_clipped_gradients(job, model, terms)
@@ -152,7 +178,15 @@ def add_gradients(job: Job, model: Module, terms: Sequence[Term]) -> Tensor:
         if term.table.rows:
             loss = _evaluate(model, term)
             own += _join(torch.autograd.grad(loss, list_trainable(model), materialize_grads=True))
-    return add(job, own)
+    return add(job, own, _find_checksum(model, terms, plan))
+
+
+def _find_checksum(model: Module, terms: Sequence[Term], plan: Plan | None) -> float:
+    """Returns a number that depends only on what all banks share, and changes smoothly with the weights."""
+    settings = repr((plan, [float(term.table.total) for term in terms]))
+    weights = torch.nn.functional.normalize(read_weights(model).double(), dim=0)
+    direction = torch.arange(len(weights), dtype=torch.float64).cos()
+    return zlib.crc32(settings.encode()) / 2**24 + float(weights @ direction)
 
 
 def _evaluate(model: Module, term: Term) -> Tensor:
@@ -186,7 +220,7 @@ def descend(
     for step in range(plan.steps):
         if not (terms := objective(model, step)):
             break
-        gradient = add_gradients(job, model, terms)
+        gradient = add_gradients(job, model, terms, plan)
         weights.grad = gradient if mask is None else gradient * mask
         optimizer.step()
         write_weights(model, weights)
@@ -195,12 +229,17 @@ def descend(
 
 def clone(model: Module) -> Module:
     """Returns a copy that shares the frozen weights. It is in evaluation mode, so that rows are independent."""
+    if any(weight.requires_grad and weight.element_size() < 4 for weight in model.parameters()):
+        raise ValueError("half precision is too coarse for Adam; call model.float()")
     frozen = {id(weight): weight for weight in model.parameters() if not weight.requires_grad}
     return copy.deepcopy(model, frozen).eval()
 
 
 def list_trainable(model: Module) -> list[Tensor]:
-    return [weight for weight in model.parameters() if weight.requires_grad]
+    weights = [weight for weight in model.parameters() if weight.requires_grad]
+    if not weights:
+        raise ValueError("the model is frozen; call requires_grad_() on the weights to train")
+    return weights
 
 
 def read_weights(model: Module) -> Tensor:

@@ -36,11 +36,13 @@ def pad(sequences: Sequence[Tokens]) -> tuple[Tensor, Tensor]:
     """Returns tokens and their mask. The padding is on the right, where a causal model ignores it."""
     lengths = [len(one) for one in sequences]
     longest = max(lengths)
-    tokens = torch.tensor([one + (0,) * (longest - len(one)) for one in sequences])
+    tokens = torch.tensor([tuple(one) + (0,) * (longest - len(one)) for one in sequences])
     return tokens, torch.arange(longest) < torch.tensor(lengths)[:, None]
 
 
 def predict(model: Module, texts: Sequence[Text]) -> Prediction:
+    if not all(text.prompt and text.answer for text in texts):
+        raise ValueError("a text has an empty prompt or answer; remove it")
     inputs, _ = pad([text.prompt + text.answer[:-1] for text in texts])
     tokens, mask = pad([text.answer for text in texts])
     first = torch.tensor([len(text.prompt) - 1 for text in texts])

@@ -7,8 +7,17 @@ from torch import Tensor
 from torch.nn import Module
 from torch.nn.functional import logsigmoid
 
-from .core import Job, Objective, Plan, Table, Term, add, clone, derive, descend
+from .core import Job, Noisy, Objective, Plan, Table, Term, add, clone, derive, descend
 from .language import Text, check_answers, cross_entropy, score
+
+
+def check_stop(job: Job, stop_at: float | None) -> None:
+    if stop_at is None:
+        return
+    if not 0 <= stop_at < 1:
+        raise ValueError(f"stop_at is {stop_at}; pass an accuracy of at least 0 and below 1")
+    if isinstance(job, Noisy):
+        raise ValueError("stop_at opens a count, which noise per row does not cover; omit it")
 
 
 def unlearn(
@@ -27,6 +36,7 @@ def unlearn(
 
     With `stop_at`, each step also opens the accuracy on `forget`, and the training ends once it is that low.
     """
+    check_stop(job, stop_at)
     old = clone(start)
     scored = derive(job, forget, lambda texts: zip(texts, score(old, texts), strict=True))
 

@@ -96,6 +96,44 @@ def test_other_methods_refuse_noise_before_they_use_the_job(name):
         RUNS[name].part(Bank(Noisy(object(), 1.0), 0, 1))
 
 
+def unlearn_texts(job, model=MODEL, texts=TEXTS, total=9, steps=2, rate=0.01, **options):
+    table = Table(texts, total)
+    return wagle.unlearn(job, model, table, table, Plan(steps, rate), **options)
+
+
+@pytest.mark.parametrize(
+    "other",
+    [{"model": Tiny(VOCABULARY, 12, width=8, seed=1).double()}, {"total": 3}, {"steps": 1}],
+)
+def test_banks_that_disagree_get_no_model(other):
+    def unlearn(bank):
+        with pytest.raises(ValueError, match="the banks disagree"):
+            unlearn_texts(bank.job, **(other if bank.index == 1 else {}))
+
+    with start_services() as own:
+        run_jointly(own, unlearn, count_weights(MODEL), 4)
+
+
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ({"stop_at": 0.1}, "noise per row does not cover"),
+        ({"stop_at": 10}, "stop_at is 10"),
+        ({"share": -1}, "share is -1"),
+        ({"steps": -1}, "cannot train"),
+        ({"total": 0}, "total is 0"),
+        ({"texts": [Text((1, 2))]}, "empty prompt or answer"),
+        ({"texts": [Text((), (1, 2))]}, "empty prompt or answer"),
+        ({"model": core.clone(MODEL).half()}, "half precision"),
+    ],
+)
+def test_bad_arguments_are_refused_before_any_sum(wrong, words):
+    job = fake_noisy_job()
+    del job.sum
+    with pytest.raises(ValueError, match=words):
+        unlearn_texts(Noisy(job, 1.0), **wrong)
+
+
 def test_noise_without_clipping_is_refused():
     with pytest.raises(ValueError, match="no row is clipped"):
         core.add_gradients(fake_noisy_job(), MODEL, [Term(POOLED.take(TEXTS), cross_entropy)])

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from torch.nn import Module
 
-from ..core import Job, Plan, Table
+from ..core import Job, Plan, Table, check_shares
 from ..language import Text, Tokens, fine_tune
 
 
@@ -25,6 +25,7 @@ def train(
     batch: int | None = None,
 ) -> Module:
     """Fine-tunes on traces that keep `share` of their thoughts."""
+    check_shares(share=share)
     texts = traces.with_rows([condense(trace, share) for trace in traces.rows])
     return fine_tune(job, start, texts, plan, batch)
 

@@ -8,7 +8,7 @@ from torch import Tensor
 from torch.nn import Module
 
 from .. import npo
-from ..core import Job, Plan, Table, clone, read_weights, write_weights
+from ..core import Job, Plan, Table, check_shares, clone, read_weights, write_weights
 from ..language import Text
 
 
@@ -25,6 +25,7 @@ def unlearn(
 
     Split by an attribute of the texts. A split by bank would publish each bank's own gradients.
     """
+    check_shares(density=density)
     origin = read_weights(start)
     ends = [read_weights(npo.unlearn(job, start, part, retain, plan)) for part in parts]
     model = clone(start)

@@ -3,7 +3,7 @@
 from torch.nn import Module
 
 from .. import npo
-from ..core import Job, Noisy, Plan, Table, Term, add_gradients, clone, read_weights
+from ..core import Job, Noisy, Plan, Table, Term, add_gradients, check_shares, clone, read_weights
 from ..language import Text, cross_entropy
 
 #: Memorised texts have gradients so small that the rounding of a sum would reorder them. A factor changes no rank.
@@ -22,6 +22,8 @@ def unlearn(
     stop_at: float | None = None,
 ) -> Module:
     """Runs NPO on the top `share` of the weights. `curvature` stands for the diagonal of the retain loss's Hessian."""
+    check_shares(share=share)
+    npo.check_stop(job, stop_at)
     model = clone(start)
     factor = 1 if isinstance(job, Noisy) else MAGNIFICATION
     forget_gradient = add_gradients(job, model, [Term(forget, cross_entropy, factor)])

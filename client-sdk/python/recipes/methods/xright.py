@@ -8,7 +8,7 @@ from torch import Tensor
 from torch.nn import Module
 from torch.nn.functional import logsigmoid
 
-from ..core import Job, Plan, Table, Term, add_losses, clone, derive, descend
+from ..core import Job, Plan, Table, Term, add_losses, check_shares, clone, derive, descend
 from ..language import Text, cross_entropy, score
 
 #: A chosen answer and a rejected one.
@@ -25,6 +25,7 @@ def train_alright(
     dpo_share: float = 0.5,
 ) -> Module:
     """Takes each step on DPO with the probability `dpo_share`, and otherwise on SFT."""
+    check_shares(dpo_share=dpo_share)
     sft, dpo = build_terms(job, start, answers, preferences)
     coin = random.Random(plan.seed)
     return descend(job, start, lambda *_: [dpo if coin.random() < dpo_share else sft], plan)
@@ -41,6 +42,7 @@ def train_maxright(
     best: tuple[float, float] = (0.0, 0.0),
 ) -> Module:
     """Takes each step on the loss with the larger weighted distance from its optimum. `best` is for SFT and DPO."""
+    check_shares(dpo_share=dpo_share)
     sft, dpo = build_terms(job, start, answers, preferences)
 
     def objective(model: Module, _: int) -> list[Term]:
