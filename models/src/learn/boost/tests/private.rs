@@ -233,8 +233,8 @@ fn attack(job: &PrivateJob, how: Attack, (run, is_planted): (u32, bool)) -> [f64
 
 /// Returns the epsilon that an attack proves, at a confidence of 99 % for all `attacks` together.
 fn audit(job: &PrivateJob, how: Attack, attacks: usize) -> f64 {
-    const RUNS: usize = 600;
-    const RANKS: [usize; 4] = [3, 12, 60, 300];
+    const RUNS: usize = 1800;
+    const RANKS: [usize; 4] = [9, 36, 180, 900];
     // Three statistics, two directions, and two bounds for each threshold.
     let level = 0.01 / (attacks * 3 * 2 * 2 * RANKS.len()) as f64;
     let play = |world: u32| {
@@ -264,8 +264,8 @@ fn an_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_tenth()
     let attacks = Vec::from_iter([Attack::Watch, Attack::Flood].into_iter().chain(parked));
     let [stated, tenth] = [1.0, 0.1].map(|share| {
         let job = PrivateJob::new(spec.clone(), EPSILON, share);
-        attacks.iter().map(|how| audit(&job, *how, attacks.len())).fold(0.0, f64::max)
+        let proved = attacks.iter().map(|how| (how, audit(&job, *how, attacks.len())));
+        proved.inspect(|own| println!("{share} of the noise: {own:.2?}")).any(|own| own.1 > EPSILON)
     });
-    println!("proved epsilon: {stated:.2}, and {tenth:.2} with a tenth of the noise");
-    assert!(stated <= EPSILON && EPSILON < tenth, "{stated} and {tenth}");
+    assert_eq!((stated, tenth), (false, true));
 }
