@@ -10,10 +10,14 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
 use quorate_runtime::internal::{PositionCounter, close_limits, is_behind};
 
+use crate::backoff::Backoff;
 use crate::machine::log_line;
 use crate::party::PartyError;
 use crate::store::Store;
 use crate::transport::{Ask, CallError, Transport};
+
+/// Retries of a request that does not wait. If the last position of a job is lost, an older copy goes unnoticed.
+const RETRIES: u32 = 3;
 
 /// Fails if an authority has proved that the store is an older copy.
 async fn reject_behind(store: &Store) -> Result<(), PartyError> {
@@ -44,11 +48,22 @@ impl PositionExchange<'_> {
         format!("authority {}", self.counter.holder)
     }
 
+    async fn retry_briefly(&self, peer: &str, ask: &Ask) -> Result<Bytes, CallError> {
+        let (mut backoff, mut retries) = (Backoff::new(), 0..RETRIES);
+        loop {
+            match self.http.once(peer, ask, MAX_MESSAGE_BYTES).await {
+                Err(error) if error.is_transient() && retries.next().is_some() => {}
+                answer => return answer,
+            }
+            backoff.wait().await;
+        }
+    }
+
     async fn post(&self, body: Vec<u8>) -> Result<Option<Bytes>, CallError> {
         let (peer, ask) = (self.name_peer(), Ask::post(format!("{}/v1/positions", self.url), body));
         let answer = match self.waits {
             true => self.http.insist(&peer, &ask, MAX_MESSAGE_BYTES).await,
-            false => self.http.once(&peer, &ask, MAX_MESSAGE_BYTES).await,
+            false => self.retry_briefly(&peer, &ask).await,
         };
         match answer {
             // Earlier versions lack the route. An authority that rejects this party releases none of
