@@ -133,7 +133,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
   {{- if eq .Values.role "authority" }}
     {{- $args = append $args (printf "--name=%s" (.Values.name | default .Release.Name)) }}
     {{- if include "quorate.standby" . }}
-      {{- $args = concat (list "authority") $args (list "--database=$(AUTHORITY_DATABASE)") }}
+      {{- $args = append $args "--database=$(AUTHORITY_DATABASE)" }}
     {{- end }}
   {{- else }}
     {{- $args = prepend $args .Values.role }}
