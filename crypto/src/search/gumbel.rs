@@ -57,6 +57,15 @@ mod tests {
     use crate::secret::Secret;
 
     #[test]
+    fn the_logarithm_is_exact_to_its_last_bit() {
+        for number in (0..125).flat_map(|shift| [4u128, 5, 7].map(|odd| (odd << shift) - 1)) {
+            let exact = (number as f64).log2() * f64::from(1 << LOG_BITS);
+            let error = exact - find_log(number, LOG_BITS) as f64;
+            assert!((-0.001..1.001).contains(&error), "{number}: {error}");
+        }
+    }
+
+    #[test]
     fn a_draw_is_close_to_the_exact_variable_far_into_both_tails() {
         let (rule, mut stream) =
             (GumbelRule { steps: MOST_STEPS }, FractionStream::new(&Secret::new([3; 32])));
