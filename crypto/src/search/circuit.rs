@@ -107,6 +107,22 @@ impl Circuit {
         (0..8).map(product).collect()
     }
 
+    /// Returns the six bits below the leading one, with half the terms of a single shift. It shifts
+    /// by whole bytes first, which sparse prefixes allow a layer before the `leads` are known.
+    fn shift_twice(&mut self, number: &[Wire], is_below: &[Wire], leads: &[Wire]) -> Bits {
+        let tops = || (0..number.len()).rev().step_by(8);
+        let below = |by: usize| tops().filter_map(move |top| top.checked_sub(by));
+        // The number 0 may select the lowest byte too.
+        let is_lower = |top: usize| if top < 8 { ZERO } else { is_below[top - 7] };
+        let has_lead = |top: usize| self.xor(is_lower(top), is_below[top + 1]);
+        let bytes: Bits = tops().map(has_lead).collect();
+        let select = |by| self.dot(bytes.iter().zip(below(by)).map(|(own, at)| (*own, number[at])));
+        let window: Bits = (1..8 + 6).map(select).collect();
+        let places: Bits = (0..8).map(|by| self.xor_all(below(by).map(|at| leads[at]))).collect();
+        let shifted = |bits: &[Wire]| self.dot(places.iter().copied().zip(bits.iter().copied()));
+        window.windows(8).rev().map(shifted).collect()
+    }
+
     /// Returns the logarithm of an unsigned number, and whether the number is 0.
     fn lg(&mut self, number: &[Wire], sparsity: u32) -> (Bits, Wire) {
         let bits = number.len();
@@ -114,8 +130,12 @@ impl Circuit {
         let mut is_below: Bits = self.all_so_far(&zeros, sparsity).into_iter().rev().collect();
         is_below.push(ONE);
         let leads: Bits = (0..bits).map(|at| self.xor(is_below[at], is_below[at + 1])).collect();
-        let shifted = |by: usize| self.dot((by..bits).map(|at| (leads[at], number[at - by])));
-        let mantissa: Bits = (1..=6).rev().map(shifted).collect();
+        let mantissa = if self.is_checked() && sparsity > 0 {
+            self.shift_twice(number, &is_below, &leads)
+        } else {
+            let shifted = |by: usize| self.dot((by..bits).map(|at| (leads[at], number[at - by])));
+            (1..=6).rev().map(shifted).collect()
+        };
         let (low, high) = (self.monomials(&mantissa[..3]), self.monomials(&mantissa[3..]));
         // The Moebius transform turns the table into the coefficients of polynomials.
         let mut table: Vec<i64> = (0..64).map(fraction).collect();
@@ -303,4 +323,46 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     outputs.extend(c.value(rule, (&winner[2], ONE), &winner[4], splits));
     outputs.extend(winner[5..].concat().into_iter().map(|bit| c.and(bit, splits)));
     c.finish(outputs)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KINDS: [(usize, u32); 4] = [(2, 0), (2, SPARSITY), (3, 0), (3, SPARSITY)];
+
+    #[test]
+    fn all_numbers_of_six_bits_add_and_compare_also_as_constants() {
+        for (holders, sparsity) in KINDS {
+            for b in 0..64u32 {
+                let mut c = Circuit::new(holders);
+                let first = c.input((0, 0), 6, 1);
+                for second in [c.input((0, 1), 6, 1), constant(b.into(), 6)] {
+                    let mut outputs = c.add(&first, &second, sparsity);
+                    outputs.extend([c.is_greater(&first, &second), c.is_greater(&second, &first)]);
+                    for (a, b) in (0..64).map(|a| (a, u64::from(b))) {
+                        let order = 64 * u64::from(a > b) + 128 * u64::from(b > a);
+                        assert_eq!(c.evaluate_plain(&[a, b], &outputs), (a + b) % 64 + order);
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn every_mantissa_at_every_place_has_the_logarithm_of_the_rule() {
+        for (holders, sparsity) in KINDS {
+            for bits in [CURVATURE_BITS, 63] {
+                let mut c = Circuit::new(holders);
+                let input = c.input((0, 0), bits, 1);
+                let log = c.lg(&input, sparsity).0;
+                for highest in (64..128i64).flat_map(|own| [own << 56, own << 56 | i64::MAX >> 7]) {
+                    for number in (63 - bits..64).map(|by| highest >> by) {
+                        let found = c.evaluate_plain(&[number.cast_unsigned()], &log);
+                        assert_eq!(found.cast_signed(), lg(number), "{number}");
+                    }
+                }
+            }
+        }
+    }
 }

@@ -10,6 +10,8 @@ pub(super) type Bits = Vec<Wire>;
 
 pub(super) const ZERO: Wire = 0;
 pub(super) const ONE: Wire = 1;
+/// Most terms of a gate whose products are proved. The proof pads each size of gate to a block.
+pub(super) const MOST_PROVED_TERMS: usize = 8;
 
 pub(super) enum Gate {
     Constant,
@@ -29,7 +31,7 @@ pub(super) enum Gate {
 }
 
 impl Gate {
-    fn for_each_source(&self, mut visit: impl FnMut(Wire)) {
+    pub(super) fn for_each_source(&self, mut visit: impl FnMut(Wire)) {
         match self {
             Self::Constant | Self::Input { .. } => {}
             Self::Xor(a, b) => [*a, *b].into_iter().for_each(visit),
@@ -57,8 +59,8 @@ pub(super) struct Circuit {
     depths: Vec<usize>,
     pub(super) layers: Vec<Layer>,
     pub(super) outputs: Bits,
-    /// For each gate, the wires that no later gate reads.
-    pub(super) last_read: Vec<Vec<Wire>>,
+    /// For each wire, the last gate that reads it, or [`ZERO`] for an output.
+    pub(super) last_readers: Vec<Wire>,
 }
 
 pub(super) fn constant(value: i64, bits: usize) -> Bits {
@@ -69,7 +71,8 @@ fn widen(number: &[Wire], bits: usize) -> Bits {
     number.iter().copied().chain(core::iter::repeat(ZERO)).take(bits).collect()
 }
 
-/// Whether a run of positions generates a carry, and whether it propagates one.
+/// Whether a run of positions generates a carry, and whether it propagates one. In a
+/// [checked](Circuit::is_checked) circuit, the first counts only if the second is 0.
 type Carry = (Wire, Wire);
 
 impl Circuit {
@@ -82,8 +85,14 @@ impl Circuit {
             depths,
             layers: Vec::new(),
             outputs: Vec::new(),
-            last_read: Vec::new(),
+            last_readers: Vec::new(),
         }
+    }
+
+    /// Returns whether the products are proved, so that each term counts. The other circuit must keep
+    /// its gates, which released servers share.
+    pub(super) const fn is_checked(&self) -> bool {
+        self.holders == 3
     }
 
     fn push(&mut self, gate: Gate, lanes: usize) -> Wire {
@@ -99,7 +108,6 @@ impl Circuit {
     pub(super) fn finish(mut self, outputs: Bits) -> Self {
         let mut is_needed = vec![false; self.gates.len()];
         outputs.iter().for_each(|wire| is_needed[*wire] = true);
-        let mut is_read = is_needed.clone();
         for wire in (0..self.gates.len()).rev() {
             if is_needed[wire] {
                 self.gates[wire].for_each_source(|source| is_needed[source] = true);
@@ -114,14 +122,11 @@ impl Circuit {
                 _ => layer.free.push(wire),
             }
         }
-        self.last_read = vec![Vec::new(); self.gates.len()];
-        for wire in self.layers.iter().flat_map(|own| own.sent.iter().chain(&own.free)).rev() {
-            self.gates[*wire].for_each_source(|source| {
-                if !core::mem::replace(&mut is_read[source], true) {
-                    self.last_read[*wire].push(source);
-                }
-            });
+        self.last_readers = vec![ZERO; self.gates.len()];
+        for wire in self.layers.iter().flat_map(|own| own.sent.iter().chain(&own.free)) {
+            self.gates[*wire].for_each_source(|source| self.last_readers[source] = *wire);
         }
+        outputs.iter().for_each(|wire| self.last_readers[*wire] = ZERO);
         Self { outputs, ..self }
     }
 
@@ -195,6 +200,10 @@ impl Circuit {
                 _ => products.push((a, b)),
             }
         }
+        while self.is_checked() && products.len() > MOST_PROVED_TERMS {
+            let last = self.dot(products.split_off(products.len() - MOST_PROVED_TERMS));
+            linear = self.xor(linear, last);
+        }
         let Some(&(first, _)) = products.first() else { return linear };
         let sum = self.push(Gate::Dot(products), self.lanes[first]);
         self.xor(sum, linear)
@@ -219,7 +228,8 @@ impl Circuit {
     }
 
     fn join(&mut self, low: Carry, high: Carry) -> Carry {
-        let passed = self.and(high.1, low.0);
+        let change = if self.is_checked() { self.xor(low.0, high.0) } else { low.0 };
+        let passed = self.and(high.1, change);
         (self.xor(high.0, passed), self.and(high.1, low.1))
     }
 
@@ -253,7 +263,12 @@ impl Circuit {
     }
 
     fn carries(&mut self, a: &[Wire], b: &[Wire]) -> Vec<Carry> {
-        a.iter().zip(b).map(|(a, b)| (self.and(*a, *b), self.xor(*a, *b))).collect()
+        let carry = |(at, (a, b)): (usize, (&Wire, &Wire))| {
+            // Two bits that do not propagate equal their carry. A constant has the lower wire.
+            let generates = if self.is_checked() && at > 0 { *a.min(b) } else { self.and(*a, *b) };
+            (generates, self.xor(*a, *b))
+        };
+        a.iter().zip(b).enumerate().map(carry).collect()
     }
 
     /// Adds two numbers of the same width, modulo that width.
@@ -288,5 +303,25 @@ impl Circuit {
         let complement = self.not(b);
         let runs = self.carries(a, &complement);
         self.prefixes(&runs, 0)[runs.len() - 1].0
+    }
+}
+
+#[cfg(test)]
+impl Circuit {
+    /// Returns the value of the `outputs` in one lane, if input `n` is `numbers[n]`.
+    pub(super) fn evaluate_plain(&self, numbers: &[u64], outputs: &[Wire]) -> u64 {
+        let mut values = vec![0, 1];
+        for gate in &self.gates[2..] {
+            values.push(match gate {
+                Gate::Input { number, bit, .. } => numbers[*number] >> bit & 1,
+                Gate::Xor(a, b) => values[*a] ^ values[*b],
+                Gate::Not(a) => values[*a] ^ 1,
+                Gate::Dot(terms) => {
+                    terms.iter().fold(0, |sum, (a, b)| sum ^ (values[*a] & values[*b]))
+                }
+                _ => unreachable!("one lane"),
+            });
+        }
+        outputs.iter().rev().fold(0, |word, wire| word << 1 | values[*wire])
     }
 }

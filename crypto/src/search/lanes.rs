@@ -171,10 +171,12 @@ impl Wires {
 
     pub(super) fn set(&mut self, wire: Wire, value: Wiped) {
         self.values[wire] = value;
-        for source in &self.circuit.last_read[wire] {
-            let spare = core::mem::take(&mut self.values[*source]);
-            self.spare.entry(spare.len()).or_default().push(spare);
-        }
+        self.circuit.gates[wire].for_each_source(|source| {
+            if self.circuit.last_readers[source] == wire {
+                let spare = core::mem::take(&mut self.values[source]);
+                self.spare.entry(spare.len()).or_default().push(spare);
+            }
+        });
     }
 
     /// Returns the XOR of some `planes` of the word of each of so many `nodes`.

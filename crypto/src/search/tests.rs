@@ -199,7 +199,7 @@ fn a_usual_round_has_the_stated_cost() {
     let shape = gain(BLURRED, 60, 240);
     let (sums, hints, _) = draw_part(&shape, 6);
     let (_, exchanges, bytes) = search(&shape, &sums, &hints);
-    assert_eq!((exchanges, bytes / (60 * 240)), (64, 195));
+    assert_eq!((exchanges, bytes / (60 * 240)), (64, 173));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use pulp::cast;
 
-use super::simd::{Simd, Vector, ZERO, repeat_word};
+use super::simd::{BitOps, Simd, Vector, ZERO, repeat_word};
 
 /// X^128, reduced.
 const REMAINDER: Vector = repeat_word(0x87);
@@ -23,11 +23,11 @@ pub(super) const fn add_quarters(vector: Vector) -> u128 {
 
 /// Elements with the sums of their two words, which Karatsuba's method needs.
 #[derive(Clone, Copy)]
-pub(super) struct Factor([Vector; 2]);
+pub(super) struct Factor(pub(super) [Vector; 2]);
 
 impl Factor {
     #[inline(always)]
-    pub(super) fn new<S: Simd>(simd: S, elements: Vector) -> Self {
+    pub(super) fn new<S: BitOps>(simd: S, elements: Vector) -> Self {
         Self([elements, simd.xor(elements, simd.pair_high(elements, elements))])
     }
 }
@@ -40,8 +40,13 @@ impl Products {
     pub(super) const NONE: Self = Self([ZERO; 3]);
 
     #[inline(always)]
-    pub(super) fn add<S: Simd>(&mut self, simd: S, a: Vector, Factor(b): &Factor) {
-        let (Factor(a), [low, middle, high]) = (Factor::new(simd, a), self.0);
+    pub(super) fn add<S: Simd>(&mut self, simd: S, a: Vector, b: &Factor) {
+        self.add_factors(simd, &Factor::new(simd, a), b);
+    }
+
+    #[inline(always)]
+    pub(super) fn add_factors<S: Simd>(&mut self, simd: S, Factor(a): &Factor, Factor(b): &Factor) {
+        let [low, middle, high] = self.0;
         self.0 = [
             simd.xor(low, simd.multiply_low(a[0], b[0])),
             simd.xor(middle, simd.multiply_low(a[1], b[1])),

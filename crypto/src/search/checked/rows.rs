@@ -3,8 +3,9 @@
 
 use pulp::bytemuck::{cast_slice, pod_read_unaligned};
 
+use super::super::gates::MOST_PROVED_TERMS;
 use super::field::{Factor, Products, add_quarters, multiply, weigh_entries};
-use super::simd::{BitOps, Simd, VECTOR_BYTES, Vector, ZERO, repeat_word};
+use super::simd::{BitOps, Simd, VECTOR_BYTES, Vector, ZERO, repeat_word, with_widest};
 use super::tapes::{Block, ROW_BITS, ROWS, Section, wipe};
 
 /// The points {0, 1, infinity}^7, at which the prover evaluates its first polynomial. Digit k of a
@@ -12,7 +13,7 @@ use super::tapes::{Block, ROW_BITS, ROWS, Section, wipe};
 #[expect(clippy::cast_possible_truncation, reason = "7")]
 pub(super) const POINTS: usize = 3usize.pow(ROW_BITS as u32);
 /// Terms that are evaluated together, so that the sums leave the cache less often.
-const BATCH_TERMS: usize = 8;
+const BATCH_TERMS: usize = MOST_PROVED_TERMS;
 
 /// Returns whether a point is a row, where the verifiers have shares of the polynomial's value.
 pub(super) fn is_row(point: usize) -> bool {
@@ -22,35 +23,18 @@ pub(super) fn is_row(point: usize) -> bool {
 /// Returns the weighted sum of all gates' products at every point.
 pub(super) fn evaluate<S: Simd>(
     simd: S,
-    [u, v]: [&[Block]; 2],
+    shares: [&[Block]; 2],
     sections: &[(Section, Factor)],
 ) -> Vec<u128> {
     let mut sums = vec![Products::NONE; POINTS];
-    let mut memory = vec![ZERO; 4 * ROWS * BATCH_TERMS];
+    let mut memory = vec![ZERO; 4 * ROWS * BATCH_TERMS + 2 * 9 * BATCH_TERMS];
     for class in sections.chunk_by(|a, b| a.0.terms == b.0.terms) {
-        let terms = class[0].0.terms.min(BATCH_TERMS);
-        let pieces = class.iter().flat_map(|(section, weight)| {
-            (0..2 * section.terms).step_by(2 * terms).map(move |tape| (*section, tape, *weight))
-        });
-        for batch in Vec::from_iter(pieces).chunks(BATCH_TERMS / terms) {
-            let width = 2 * terms * batch.len();
-            let (rows, spare) = memory.split_at_mut(ROWS * width);
-            simd.run(
-                #[inline(always)]
-                || {
-                    for column in 0..width {
-                        let (section, first, _) = &batch[column / (2 * terms)];
-                        let tape = first + column % (2 * terms);
-                        let (u, v) =
-                            (section.read_operands(u, tape), section.read_operands(v, tape));
-                        for row in 0..ROWS {
-                            rows[row * width + column] = simd.xor(u[row], v[row]);
-                        }
-                    }
-                },
-            );
-            let weights = Vec::from_iter(batch.iter().map(|(.., weight)| *weight));
-            spread(simd, (rows, spare), &weights, &mut sums);
+        for batch in class.chunks(BATCH_TERMS / class[0].0.terms) {
+            let (rows, spare) = memory.split_at_mut(ROWS * 2 * batch[0].0.terms * batch.len());
+            with_widest!(simd, |wide| {
+                gather(wide, shares, batch, rows);
+                spread((simd, wide), (rows, spare), batch, &mut sums);
+            });
         }
     }
     wipe(&mut memory);
@@ -66,60 +50,106 @@ pub(super) fn evaluate<S: Simd>(
     values
 }
 
-/// Adds the products of `rows` at all points, by Karatsuba's recursion. A row has x and y of each
-/// term, and each weight belongs to equally many terms.
-fn spread<S: Simd>(
-    simd: S,
-    (rows, spare): (&[Vector], &mut [Vector]),
-    weights: &[Factor],
-    sums: &mut [Products],
+/// Gives each row x and y of all terms of a `batch`.
+fn gather<W: BitOps>(
+    wide: W,
+    [u, v]: [&[Block]; 2],
+    batch: &[(Section, Factor)],
+    rows: &mut [Vector],
 ) {
-    if let Ok(sums) = <&mut [Products; 9]>::try_from(&mut *sums) {
-        return simd.run(
-            #[inline(always)]
-            || add_four_rows(simd, rows, weights, sums),
-        );
-    }
-    let (low, high) = rows.split_at(rows.len() / 2);
-    let (both, spare) = spare.split_at_mut(low.len());
-    let third = sums.len() / 3;
-    spread(simd, (low, spare), weights, &mut sums[..third]);
-    spread(simd, (high, spare), weights, &mut sums[third..2 * third]);
-    simd.run(
+    let (width, tapes) = (rows.len() / ROWS, 2 * batch[0].0.terms);
+    wide.run(
         #[inline(always)]
         || {
-            for ((both, low), high) in both.iter_mut().zip(low).zip(high) {
-                *both = simd.xor(*low, *high);
+            for column in 0..width {
+                let (section, tape) = (batch[column / tapes].0, column % tapes);
+                let (u, v) = (section.read_operands(u, tape), section.read_operands(v, tape));
+                for row in 0..ROWS {
+                    rows[row * width + column] = wide.xor(u[row], v[row]);
+                }
             }
         },
     );
-    spread(simd, (both, spare), weights, &mut sums[2 * third..]);
 }
 
-#[inline(always)]
-fn add_four_rows<S: Simd>(simd: S, rows: &[Vector], weights: &[Factor], sums: &mut [Products; 9]) {
-    let (rows, width) = (rows.as_chunks::<2>().0, rows.len() / 8);
-    let terms = width / weights.len();
-    for (number, weight) in weights.iter().enumerate() {
-        let mut products = [ZERO; 9];
-        for at in number * terms..(number + 1) * terms {
-            let [a, b, c, d] =
-                [&rows[at], &rows[width + at], &rows[2 * width + at], &rows[3 * width + at]];
-            let x = extend(simd, [a[0], b[0], c[0], d[0]]);
-            let y = extend(simd, [a[1], b[1], c[1], d[1]]);
-            for point in 0..9 {
-                products[point] = simd.xor(products[point], simd.and(x[point], y[point]));
-            }
-        }
-        for point in 0..9 {
-            sums[point].add(simd, products[point], weight);
-        }
+/// Adds the weighted products of `rows` at all points, by Karatsuba's recursion.
+fn spread<S: Simd, W: BitOps>(
+    (simd, wide): (S, W),
+    (rows, spare): (&[Vector], &mut [Vector]),
+    batch: &[(Section, Factor)],
+    sums: &mut [Products],
+) {
+    if sums.len() == 9 {
+        let products = &mut spare.as_chunks_mut().0.as_chunks_mut().0[..batch.len()];
+        multiply_four_rows(wide, rows, batch[0].0.terms, products);
+        return add_weighted(simd, products, batch, sums);
     }
+    let (low, high) = rows.split_at(rows.len() / 2);
+    let third = sums.len() / 3;
+    spread((simd, wide), (low, spare), batch, &mut sums[..third]);
+    spread((simd, wide), (high, spare), batch, &mut sums[third..2 * third]);
+    let (both, spare) = spare.split_at_mut(low.len());
+    wide.run(
+        #[inline(always)]
+        || {
+            for ((both, low), high) in both.iter_mut().zip(low).zip(high) {
+                *both = wide.xor(*low, *high);
+            }
+        },
+    );
+    spread((simd, wide), (both, spare), batch, &mut sums[2 * third..]);
+}
+
+/// A section's products at nine points, each with the content of a [`Factor`].
+type NineProducts = [[Vector; 2]; 9];
+
+fn multiply_four_rows<W: BitOps>(wide: W, rows: &[Vector], terms: usize, all: &mut [NineProducts]) {
+    wide.run(
+        #[inline(always)]
+        move || {
+            let (rows, width) = (rows.as_chunks::<2>().0, rows.len() / 8);
+            for (number, factors) in all.iter_mut().enumerate() {
+                let mut products = [ZERO; 9];
+                for at in number * terms..(number + 1) * terms {
+                    let (a, b) = (&rows[at], &rows[width + at]);
+                    let (c, d) = (&rows[2 * width + at], &rows[3 * width + at]);
+                    let x = extend(wide, [a[0], b[0], c[0], d[0]]);
+                    let y = extend(wide, [a[1], b[1], c[1], d[1]]);
+                    for point in 0..9 {
+                        products[point] = wide.xor(products[point], wide.and(x[point], y[point]));
+                    }
+                }
+                for point in 0..9 {
+                    factors[point] = Factor::new(wide, products[point]).0;
+                }
+            }
+        },
+    );
+}
+
+fn add_weighted<S: Simd>(
+    simd: S,
+    products: &[NineProducts],
+    batch: &[(Section, Factor)],
+    sums: &mut [Products],
+) {
+    simd.run(
+        #[inline(always)]
+        move || {
+            for point in 0..9 {
+                let mut sum = sums[point];
+                for (products, (_, weight)) in products.iter().zip(batch) {
+                    sum.add_factors(simd, &Factor(products[point]), weight);
+                }
+                sums[point] = sum;
+            }
+        },
+    );
 }
 
 /// Returns the values of four rows at the points {0, 1, infinity}^2.
 #[inline(always)]
-fn extend<S: Simd>(simd: S, [a, b, c, d]: [Vector; 4]) -> [Vector; 9] {
+fn extend<S: BitOps>(simd: S, [a, b, c, d]: [Vector; 4]) -> [Vector; 9] {
     let (ab, cd) = (simd.xor(a, b), simd.xor(c, d));
     [a, b, ab, c, d, cd, simd.xor(a, c), simd.xor(b, d), simd.xor(ab, cd)]
 }
@@ -136,14 +166,17 @@ pub(super) fn interpolate<S: Simd>(simd: S, mut values: Vec<u128>, point: &[u128
 }
 
 /// Rows whose sums of four fit the first-level cache.
-const PASS_ROWS: usize = 32;
+const PASS_ROWS: usize = 64;
+/// The sums of all subsets of each four rows of a pass. The room after them keeps any pick within
+/// bounds, which spares the check.
+type SubsetSums = [Vector; 4 * PASS_ROWS + 32];
 
 /// Folds the rows of a block into one element for each lane, as the product of a public bit matrix
 /// with the rows (Arlazarov, Dinic, Kronrod and Faradzev, 1970). No index depends on a secret.
 pub(super) struct RowFolder {
-    /// For each pass and each bit of an element, the offsets of the sums that it takes.
-    picks: Vec<[[u16; PASS_ROWS / 4]; 128]>,
-    sums: Box<Block>,
+    /// For each pass and each bit of an element, the sums that it takes, as offsets in words.
+    picks: Vec<[[u8; PASS_ROWS / 4]; 128]>,
+    sums: Box<SubsetSums>,
     planes: Box<Block>,
 }
 
@@ -153,27 +186,17 @@ impl RowFolder {
             let pick = |bit: usize, four: usize| {
                 let is_set = |row: &usize| weights[4 * four + row] >> bit & 1 == 1;
                 let subset: usize = (0..4).filter(is_set).map(|row| 1 << row).sum();
-                u16::try_from((16 * four + subset) * VECTOR_BYTES).unwrap_or(0)
+                u8::try_from(subset * VECTOR_BYTES / 8).unwrap_or(0)
             };
             core::array::from_fn(|bit| core::array::from_fn(|four| pick(bit, four)))
         };
         let picks = weigh_entries(simd, point).chunks(PASS_ROWS).map(of_pass).collect();
-        Self { picks, sums: Box::new([ZERO; ROWS]), planes: Box::new([ZERO; ROWS]) }
+        Self { picks, sums: Box::new([ZERO; _]), planes: Box::new([ZERO; ROWS]) }
     }
 
     /// Sets quarter q of `folded[j]` to the element of lane 128 q + j.
     pub(super) fn fold<S: Simd>(&mut self, simd: S, block: &Block, folded: &mut Block) {
-        // Many processors have wider registers than they can multiply.
-        #[cfg(target_arch = "x86_64")]
-        {
-            use archmage::{SimdToken as _, X64V3Token, X64V4Token};
-            if let Some(wide) = X64V4Token::summon() {
-                return self.fold_with(wide, block, folded);
-            } else if let Some(wide) = X64V3Token::summon() {
-                return self.fold_with(wide, block, folded);
-            }
-        }
-        self.fold_with(simd, block, folded);
+        with_widest!(simd, |wide| self.fold_with(wide, block, folded));
     }
 
     #[inline(never)]
@@ -194,9 +217,8 @@ impl RowFolder {
                     let bytes: &[u8] = cast_slice(sums);
                     for (plane, picks) in planes.iter_mut().zip(picks) {
                         let mut sum = *plane;
-                        for pick in picks {
-                            // The mask only spares the check of the bounds.
-                            let at = usize::from(*pick) & ((ROWS - 1) * VECTOR_BYTES);
+                        for (four, pick) in picks.iter().enumerate() {
+                            let at = 16 * VECTOR_BYTES * four + 8 * usize::from(*pick);
                             sum = simd.xor(sum, pod_read_unaligned(&bytes[at..at + VECTOR_BYTES]));
                         }
                         *plane = sum;
@@ -237,30 +259,33 @@ fn transpose<S: BitOps>(simd: S, words: &mut [Vector; 64]) {
         for at in 0..8 {
             eight[at] = words[first + 8 * at];
         }
-        swap_bits(simd, &mut eight, 8);
+        swap_bits(simd, &mut eight, 4, 32);
+        swap_bits(simd, &mut eight, 2, 16);
+        swap_bits(simd, &mut eight, 1, 8);
         for at in 0..8 {
             words[first + 8 * at] = eight[at];
         }
     }
     for eight in words.as_chunks_mut().0 {
         let mut own = *eight;
-        swap_bits(simd, &mut own, 1);
+        swap_bits(simd, &mut own, 4, 4);
+        swap_bits(simd, &mut own, 2, 2);
+        swap_bits(simd, &mut own, 1, 1);
         *eight = own;
     }
 }
 
-/// Does the three steps of a transposition that move bits by 4, 2 and 1 `units`.
+/// Swaps runs of so many `bits` between words that lie `apart`. The callers have no loop over the
+/// steps, because the compiler would keep it, and divide in it.
 #[inline(always)]
-fn swap_bits<S: BitOps>(simd: S, words: &mut [Vector; 8], units: u64) {
-    for (step, lows) in [(4, [0, 1, 2, 3]), (2, [0, 1, 4, 5]), (1, [0, 2, 4, 6])] {
-        let by = step as u64 * units;
-        let (mask, by) = (repeat_word(u64::MAX / ((1 << by) + 1)), repeat_word(by));
-        for at in 0..4 {
-            let (low, high) = (words[lows[at]], words[lows[at] + step]);
-            let swapped = simd.and(simd.xor(simd.shift_right(low, by), high), mask);
-            words[lows[at]] = simd.xor(low, simd.shift_left(swapped, by));
-            words[lows[at] + step] = simd.xor(high, swapped);
-        }
+fn swap_bits<S: BitOps>(simd: S, words: &mut [Vector; 8], apart: usize, bits: u64) {
+    let (mask, by) = (repeat_word(u64::MAX / ((1 << bits) + 1)), repeat_word(bits));
+    for pair in 0..4 {
+        let at = pair + (pair & !(apart - 1));
+        let (low, high) = (words[at], words[at + apart]);
+        let swapped = simd.and(simd.xor(simd.shift_right(low, by), high), mask);
+        words[at] = simd.xor(low, simd.shift_left(swapped, by));
+        words[at + apart] = simd.xor(high, swapped);
     }
 }
 

@@ -230,3 +230,21 @@ macro_rules! with_simd {
     };
 }
 pub(super) use with_simd;
+
+/// Evaluates an expression with the widest [`BitOps`], or else with `$simd`. Many processors have
+/// wider registers than they can multiply.
+macro_rules! with_widest {
+    ($simd:expr, |$wide:ident| $body:expr) => {
+        'done: {
+            #[cfg(target_arch = "x86_64")]
+            if let Some($wide) = <archmage::X64V4Token as archmage::SimdToken>::summon() {
+                break 'done $body;
+            } else if let Some($wide) = <archmage::X64V3Token as archmage::SimdToken>::summon() {
+                break 'done $body;
+            }
+            let $wide = $simd;
+            break 'done $body;
+        }
+    };
+}
+pub(super) use with_widest;
