@@ -296,9 +296,9 @@ fn with_restore(seed: u64) -> ReplayWorld {
 
 #[test]
 fn no_restore_gives_anything_back_and_no_move_stops_a_role() -> Result<()> {
-    // Seed 228 loses the request by which the aggregator learns of a new party. Seeds 903 and
-    // 1182 lose a party's last exchange of positions.
-    look_at((0..2 * seeds(16)).chain([228, 903, 1182]).map(with_restore), |world| {
+    // Seeds 38 and 39 kill a party after its upload. Seed 228 loses the request by which the
+    // aggregator learns of a new party, and the last two copy a party during its job.
+    look_at((0..2 * seeds(16)).chain([38, 39, 228, 903, 1182]).map(with_restore), |world| {
         let log = world.log()?;
         ensure!(is_good(&log), "{}", log.lines().last().unwrap_or_default());
         Ok(None::<()>)

@@ -38,6 +38,7 @@ use crate::vectors::{
 pub(super) struct Contributor {
     /// The open attempt as last handled: its label, and whether it was entered.
     open: Option<(Label, bool)>,
+    has_left_position: bool,
     pub(super) held: HeldVectors,
 }
 
@@ -340,6 +341,11 @@ impl Contributor {
         header: &Signed<SubmitHeader>,
         model: &ModelState,
     ) -> Result<bool, PartyError> {
+        // The store now holds the vector and its charge, and the host may die before any result.
+        if !self.has_left_position {
+            job.party.leave_positions().await?;
+            self.has_left_position = true;
+        }
         let start = Instant::now();
         let fields = header.peek()?;
         let round = job.machine.next_round();

@@ -3,7 +3,7 @@
 //! The exchanges run beside the job, so no round waits for them. There is one after a new result, at most every [`INTERVAL`],
 //! and one when the job has ended or the party leaves it.
 //!
-//! Positions go to the authorities at the same moments, and before the job.
+//! Positions go to the authorities at the same moments, before the job, and before the first upload.
 //!
 //! # Security
 //! Only results, the end of the job and a departure trigger an exchange. The aggregator sees all three anyway, so the timing
@@ -102,6 +102,14 @@ impl PartyCore {
         join_all(exchanges).await
     }
 
+    /// Leaves a position with the authorities that answer. Fails only if the party's store is behind.
+    pub(super) async fn leave_positions(&self) -> Result<(), PartyError> {
+        let none = BTreeMap::new();
+        let ended = timeout(PATIENCE, Box::pin(self.exchange_positions(&none, false))).await;
+        let mut ended = ended.into_iter().flatten();
+        ended.find(|own| matches!(own, Err(PartyError::Refused(_)))).unwrap_or(Ok(()))
+    }
+
     /// Returns whether the store holds the end of a job.
     async fn has_finished(&self, job: &str) -> Result<bool, PartyError> {
         let marks = self.store.get_records(&[(CONVERGED, job), (SIGNED_MODEL, job)]).await?;
@@ -166,15 +174,8 @@ impl PartyCore {
 }
 
 impl JobCosigner<'_> {
-    /// Leaves a position with the authorities that answer. Fails only if the party's store is behind.
     async fn leave_positions(&self) -> Result<(), PartyError> {
-        if !self.may_contribute {
-            return Ok(());
-        }
-        let none = BTreeMap::new();
-        let ended = timeout(PATIENCE, Box::pin(self.party.exchange_positions(&none, false))).await;
-        let mut ended = ended.into_iter().flatten();
-        ended.find(|own| matches!(own, Err(PartyError::Refused(_)))).unwrap_or(Ok(()))
+        if self.may_contribute { self.party.leave_positions().await } else { Ok(()) }
     }
 
     fn result_key(&self, round: u32) -> String {

@@ -3,12 +3,12 @@
 use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::keys;
-use quorate_client::party::{PartyConfig, PartyError};
+use quorate_client::party::{Party, PartyConfig, PartyError, PartyEvent};
 use quorate_client::ports::world::{self, ProcessId};
 use quorate_client::transport::{Ask, Transport};
 use quorate_crypto::keys::Identity;
@@ -22,6 +22,7 @@ use quorate_server::authority::recovery::recover;
 use quorate_tests::testbed::in_process::ServiceRole;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
+use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
@@ -33,11 +34,19 @@ pub(super) const AUTHORITY: usize = 0;
 pub(super) const AGGREGATOR: usize = 1;
 /// The first party.
 pub(super) const PARTY: usize = 2;
+/// The number that the first party tries to give twice.
+const REPEATED: i64 = 9;
 const PAUSE: Duration = Duration::from_millis(50);
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The names and bytes of a database's files.
 type DatabaseFiles = Vec<(OsString, Vec<u8>)>;
+
+fn read_database(store: &Path) -> Result<DatabaseFiles> {
+    let files = store.read_dir()?.flatten();
+    let files = files.filter(|file| file.file_name().to_string_lossy().contains("sqlite"));
+    files.map(|file| Ok((file.file_name(), fs::read(file.path())?))).collect()
+}
 
 pub(super) struct Fleet<'a> {
     folder: &'a Path,
@@ -113,11 +122,15 @@ impl<'a> Fleet<'a> {
         Ok(())
     }
 
-    pub(super) fn start_party(&mut self, at: usize, task: PartyTask) -> Result<()> {
+    fn configure(&self, at: usize) -> Result<PartyConfig> {
         let mut config =
             PartyConfig::new(NAMES[at], &self.urls[AGGREGATOR], self.folder.join(NAMES[at]))?;
         config.max_epsilon = self.find_limit(at)?;
-        let run = task.run(config.authority(&self.urls[AUTHORITY]));
+        Ok(config.authority(&self.urls[AUTHORITY]))
+    }
+
+    pub(super) fn start_party(&mut self, at: usize, task: PartyTask) -> Result<()> {
+        let run = task.run(self.configure(at)?);
         (self.tasks[at], self.running[at]) = (task, Some(world::spawn_in(self.processes[at], run)));
         Ok(())
     }
@@ -127,7 +140,7 @@ impl<'a> Fleet<'a> {
         (PARTY..PARTY + count).try_for_each(|at| {
             let task = match self.stake {
                 Stake::Guard | Stake::Consent => PartyTask::Count(job),
-                Stake::Vector if at == PARTY => PartyTask::Add(job, 9),
+                Stake::Vector if at == PARTY => PartyTask::Add(job, REPEATED),
                 _ => PartyTask::Add(job, self.number),
             };
             self.start_party(at, task)
@@ -189,9 +202,34 @@ impl<'a> Fleet<'a> {
 
     /// Returns the database of a process, which writes nothing while the test runs.
     pub(super) fn copy(&self, at: usize) -> Result<DatabaseFiles> {
-        let files = self.folder.join(NAMES[at]).read_dir()?.flatten();
-        let files = files.filter(|file| file.file_name().to_string_lossy().contains("sqlite"));
-        files.map(|file| Ok((file.file_name(), fs::read(file.path())?))).collect()
+        read_database(&self.folder.join(NAMES[at]))
+    }
+
+    /// Kills the first party at its receipt. Returns its database from when it was asked for its number.
+    pub(super) async fn kill_after_upload(&mut self, job: Hash) -> Result<DatabaseFiles> {
+        self.stop(PARTY).await?;
+        self.running[PARTY] = None;
+        let (receipt, (sender, copies)) = (Arc::new(Notify::new()), mpsc::channel());
+        let awaited = Arc::clone(&receipt);
+        let config = self.configure(PARTY)?.on_event(move |event| {
+            if matches!(event, PartyEvent::Receipt { .. }) {
+                receipt.notify_one();
+            }
+        });
+        let store = config.store.clone();
+        let give = move |_| {
+            sender.send(read_database(&store)?)?;
+            Ok(vec![REPEATED])
+        };
+        let run = async move { Party::connect(config).await?.sum(job, give).await };
+        tokio::select! {
+            biased;
+            () = awaited.notified() => {}
+            // A receipt can be lost.
+            ended = world::spawn_in(self.processes[PARTY], run) => drop(ended??),
+        }
+        self.stop(PARTY).await?;
+        Ok(copies.try_recv()?)
     }
 
     /// Kills a process, and replaces its database.

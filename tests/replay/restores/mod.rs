@@ -71,6 +71,8 @@ pub(crate) struct History {
     mishap: Mishap,
     /// The time from the start of the parties to the copy.
     moment: Duration,
+    /// Whether a party is instead copied just before its upload, and dies just after it.
+    dies: bool,
 }
 
 impl History {
@@ -78,7 +80,8 @@ impl History {
         let ((process, stake), turn) = (STAKES[(seed % 8) as usize], seed / EACH_STAKE);
         let mishaps = [Mishap::Snapshot, Mishap::Move, Mishap::Copy, Mishap::Restore];
         let moment = Duration::from_millis(turn * 137 % 401);
-        Self { role: NAMES[process], process, stake, mishap: mishaps[(turn % 4) as usize], moment }
+        let (mishap, dies) = (mishaps[(turn % 4) as usize], process == PARTY && turn % 16 == 4);
+        Self { role: NAMES[process], process, stake, mishap, moment, dies }
     }
 }
 
@@ -134,7 +137,7 @@ impl Attempt {
 }
 
 pub(crate) async fn play(folder: &Path, seed: u64) -> Result<()> {
-    let History { process: at, stake, mishap, moment, .. } = History::draw(seed);
+    let History { process: at, stake, mishap, moment, dies, .. } = History::draw(seed);
     let mut fleet = Fleet::start_services(folder, at, stake).await?;
     let (parties, mut attempt) = match stake {
         Stake::Guard | Stake::Consent => (4, Attempt::NewJob(3)),
@@ -161,8 +164,12 @@ pub(crate) async fn play(folder: &Path, seed: u64) -> Result<()> {
         }
     }
 
-    sleep(moment).await;
-    let copy = fleet.copy(at)?;
+    let copy = if dies {
+        fleet.kill_after_upload(job).await?
+    } else {
+        sleep(moment).await;
+        fleet.copy(at)?
+    };
     if mishap == Mishap::Move {
         fleet.put_back(at, &copy, false).await?;
         fleet.start(at).await?;
@@ -196,7 +203,7 @@ pub(crate) async fn play(folder: &Path, seed: u64) -> Result<()> {
     attempt.make(&mut fleet).await?;
     let stopped = fleet.take_stopped().await?;
     // A later snapshot of another role may contain its newest position.
-    let is_behind = mishap == Mishap::Snapshot && (at == AGGREGATOR || moment.is_zero());
+    let is_behind = mishap == Mishap::Snapshot && (at == AGGREGATOR || moment.is_zero() || dies);
     ensure!(!is_behind || stopped == [at], "the role is behind, but did not stop");
     if !stopped.is_empty() {
         ensure!(stopped == [at] && mishap != Mishap::Move, "{stopped:?} lost nothing, but stopped");
