@@ -275,6 +275,7 @@ fn no_probe_kills_a_standby_or_a_party() {
         let Some(pod) = chart.pod("one", &[values]) else { return };
         let is_small = pod.container()["command"][0] == "/quorate-authority";
         assert_eq!(is_small, values.starts_with("role=authority"));
+        assert_eq!(pod.container().get("command").is_some(), is_small);
         for key in ["livenessProbe", "startupProbe"] {
             assert!(pod.container().get(key).is_none(), "{values}: {key}");
         }
