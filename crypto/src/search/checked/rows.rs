@@ -27,6 +27,7 @@ pub(super) fn evaluate<S: Simd>(
     sections: &[(Section, Factor)],
 ) -> Vec<u128> {
     let mut sums = vec![Products::NONE; POINTS];
+    // The rows, as much again for the sums of their halves, and the products of four rows.
     let mut memory = vec![ZERO; 4 * ROWS * BATCH_TERMS + 2 * 9 * BATCH_TERMS];
     for class in sections.chunk_by(|a, b| a.0.terms == b.0.terms) {
         for batch in class.chunks(BATCH_TERMS / class[0].0.terms) {

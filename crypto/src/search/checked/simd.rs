@@ -234,17 +234,19 @@ pub(super) use with_simd;
 /// Evaluates an expression with the widest [`BitOps`], or else with `$simd`. Many processors have
 /// wider registers than they can multiply.
 macro_rules! with_widest {
-    ($simd:expr, |$wide:ident| $body:expr) => {
-        'done: {
+    ($simd:expr, |$wide:ident| $body:expr) => {{
+        #[cfg(target_arch = "x86_64")]
+        let tokens: (Option<archmage::X64V4Token>, Option<archmage::X64V3Token>) =
+            (archmage::SimdToken::summon(), archmage::SimdToken::summon());
+        #[cfg(not(target_arch = "x86_64"))]
+        let tokens = ();
+        match (tokens, $simd) {
             #[cfg(target_arch = "x86_64")]
-            if let Some($wide) = <archmage::X64V4Token as archmage::SimdToken>::summon() {
-                break 'done $body;
-            } else if let Some($wide) = <archmage::X64V3Token as archmage::SimdToken>::summon() {
-                break 'done $body;
-            }
-            let $wide = $simd;
-            break 'done $body;
+            ((Some($wide), _), _) => $body,
+            #[cfg(target_arch = "x86_64")]
+            ((_, Some($wide)), _) => $body,
+            (_, $wide) => $body,
         }
-    };
+    }};
 }
 pub(super) use with_widest;
