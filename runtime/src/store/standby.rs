@@ -311,7 +311,14 @@ struct HolderActivity {
 /// Failures of the database.
 pub async fn count_standbys(store: &Store) -> Result<Option<usize>, StoreError> {
     let Db::Fenced(db) = &store.inner.db else { return Ok(None) };
-    Ok(Some(within(list_holders(&mut store.session(db).await?.db, STANDBY_LOCK)).await?.len()))
+    let mut session = store.session(db).await?;
+    let holders = within(list_holders(&mut session.db, STANDBY_LOCK)).await?;
+    // A frozen process keeps its lock, but stops polling.
+    let silent = sqlx::query_scalar(
+        "SELECT pid FROM pg_stat_activity WHERE state_change < now() - interval '5 seconds'",
+    );
+    let silent: Vec<i32> = within(silent.fetch_all(&mut session.db)).await?;
+    Ok(Some(holders.iter().filter(|pid| !silent.contains(pid)).count()))
 }
 
 /// Returns the ids of the server processes that hold a lock.

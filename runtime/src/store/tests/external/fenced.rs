@@ -165,10 +165,15 @@ async fn a_standby_is_counted_and_keeps_only_a_commit_that_was_acknowledged() {
         }
         assert_eq!(count_standbys(&active).await.unwrap(), Some(1));
     };
+    let mut standby = Box::pin(place.open("standby"));
     tokio::select! {
-        _ = place.open("standby") => panic!("the active process was displaced"),
+        _ = &mut standby => panic!("the active process was displaced"),
         () = watch => {}
     }
+    // Nothing polls the standby any more.
+    tokio::time::sleep(std::time::Duration::from_secs(7)).await;
+    assert_eq!(count_standbys(&active).await.unwrap(), Some(0));
+    drop(standby);
     active.close().await;
 
     // The lock stays with a session that never learns the outcome of its last commit.
