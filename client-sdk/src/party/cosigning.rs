@@ -111,7 +111,7 @@ impl PartyCore {
     }
 
     /// Returns whether the store holds the end of a job.
-    async fn has_finished(&self, job: &str) -> Result<bool, PartyError> {
+    pub(super) async fn has_finished(&self, job: &str) -> Result<bool, PartyError> {
         let marks = self.store.get_records(&[(CONVERGED, job), (SIGNED_MODEL, job)]).await?;
         let host = Host::<PartyJob>::load(&self.store, MACHINE, job).await?;
         // A payments job has no rounds of sums.

@@ -220,6 +220,10 @@ impl Party {
         let package = fetch_package(inner, &job).await?;
         inner.trusted().minima.check(&package.manifest)?;
         package.verify()?;
+        // The job would wait for a party that enters, and then proves to be behind.
+        if !inner.has_finished(&job.to_string()).await? {
+            inner.leave_positions().await?;
+        }
         inner.ask_in(&job, &package.manifest).await
     }
 

@@ -35,7 +35,7 @@ fn read_identity(chain: &Path, key: &Path) -> Result<Identity, String> {
     };
     Identity::from_pem(&both).and_then(check).map_err(|_| {
         let [chain, key] = [chain, key].map(Path::display);
-        format!("{chain} and {key} are not a certificate and its unencrypted key in PEM format; check --tls-client-cert")
+        format!("{chain} and {key} are not a certificate and its unencrypted key in PEM format, or the certificate is older than X.509 version 3; check --tls-client-cert")
     })
 }
 

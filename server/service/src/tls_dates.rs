@@ -15,7 +15,8 @@ pub(crate) fn describe_expiry(days: i64) -> String {
 /// Returns the remedy for a failed connection, which is `usual` unless the `error` is about a date or a client certificate.
 pub fn choose_remedy(error: &str, usual: &'static str) -> &'static str {
     let error = error.to_lowercase().replace(' ', "");
-    if ["fatalalert:certificate", "fatalalert:unknownca"].iter().any(|sign| error.contains(*sign)) {
+    let signs = ["--tls-client-cert", "fatalalert:certificate", "fatalalert:unknownca"];
+    if signs.iter().any(|sign| error.contains(*sign)) {
         return "the peer rejects the caller's client certificate; pass a valid one with --tls-client-cert";
     }
     if ["expired", "notvalidyet", "notyetvalid", "clock"].iter().any(|sign| error.contains(*sign)) {

@@ -20,6 +20,7 @@ use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError};
 use quorate_runtime::transport::CallError;
 use quorate_service::access::OPERATOR_TOKEN;
+use quorate_service::audit_log::service_log::ServiceLog;
 use quorate_service::commands::client::service;
 use quorate_service::commands::operator_args::{Operator, operator_of};
 use quorate_service::commands::store_args::StoreArgs;
@@ -31,6 +32,8 @@ use super::party::consent;
 
 /// How far a clock may be off without a word.
 const CLOCK: Duration = Duration::from_secs(30);
+const STANDBY_REMEDY: &str = "a standby keeps its port closed, so check the active process; if there is none, check that the \
+    database answers and that the service is started";
 
 /// Arguments of `quorate doctor`.
 #[derive(Debug, Args)]
@@ -50,6 +53,10 @@ pub(super) struct DoctorArgs {
 
 pub(super) async fn run(args: DoctorArgs) -> anyhow::Result<()> {
     let findings = match args.whose.folder() {
+        Some(store) if has_terms(store) && !store.join(OPERATOR_TOKEN).is_file() => {
+            let what = format!("the authority of {} has not been active yet", store.display());
+            vec![Finding::problem("NOT_RUNNING", &what, STANDBY_REMEDY)]
+        }
         Some(store) if !store.join(OPERATOR_TOKEN).is_file() => {
             of_party(store, &args.store_args).await?
         }
@@ -87,9 +94,7 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
         Err(CallError::Unreachable { why, .. }) => {
             let what = format!("{} {} does not answer: {why}", known.kind.as_str(), known.name);
             if args.whose.folder().is_some_and(has_terms) {
-                let remedy = "a standby keeps its port closed, so check the active process; if there is none, start the \
-                              service, or read the end of its log";
-                return Ok(vec![Finding::problem("NOT_RUNNING", &what, remedy)]);
+                return Ok(vec![Finding::problem("NOT_RUNNING", &what, STANDBY_REMEDY)]);
             }
             let mut findings = vec![Finding::problem(
                 "NOT_RUNNING",
@@ -129,7 +134,11 @@ fn not_started(dir: &Path) -> Finding {
 
 /// The store, opened, or why it does not open.
 async fn of_store(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Result<Store, Finding>> {
-    Ok(match inspect_store(dir, &store_args.options_to_read()?).await {
+    let opened = match inspect_store(dir, &store_args.options_to_read()?).await {
+        Ok(store) => ServiceLog::reject_behind(&store).await.map(|()| store),
+        failed => failed,
+    };
+    Ok(match opened {
         Ok(store) => Ok(store),
         Err(error @ (StoreError::RolledBack(..) | StoreError::TwoCopies(_))) => {
             Err(Finding::problem(

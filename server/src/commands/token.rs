@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail, ensure};
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Args, Subcommand};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use quorate_client::api::{ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
+use quorate_client::api::{Checkup, ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
 use quorate_client::payments::civil::format_time;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::text::Clean;
@@ -188,6 +188,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let mut created: Vec<TokenDetails> = service.json("/v1/tokens").await?;
             service.delete_only(&format!("/v1/tokens/{name}")).await.map_err(explain_revocation)?;
             say!("token {name} is revoked");
+            report_unheard(&operator).await;
             created.retain(|own| own.token.name != name && own.stems_from(name.as_str()));
             created.retain(|own| !is_expired(&own.token) && !own.suspended);
             if !created.is_empty() {
@@ -227,9 +228,24 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
                 "no token stems from {person}, so only operator.token and any invitations were revoked; `quorate token list` shows all creators"
             );
             revoked.iter().for_each(|own| say!("token {} is revoked", own.token.name));
+            report_unheard(&operator).await;
         }
     }
     Ok(())
+}
+
+/// Warns if an authority may lack the position of an aggregator's revocation.
+async fn report_unheard(operator: &Operator) {
+    if let Ok((service, known)) = operator.service()
+        && known.kind == ServiceKind::Aggregator
+        && let Ok(checkup) = service.json::<Checkup>("/v1/doctor").await
+        && checkup.findings.iter().any(|found| found.code == "AUTHORITY_AWAY")
+    {
+        eprintln!(
+            "warning: until every authority is back, an older copy of the store can undo this unnoticed; \
+             run `quorate store restored` on any copy before you start it"
+        );
+    }
 }
 
 /// Returns a token with the description of the aggregator from its invitation.

@@ -147,7 +147,10 @@ fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
 
     // The authority gets this position only after the aggregator's restart.
     world.kill("auth-1");
-    world.run("token revoke anna --store moved");
+    let mut revoke = super::quorate();
+    revoke.args(["token", "revoke", "anna", "--store"]).arg(world.path("moved"));
+    let said = String::from_utf8(revoke.output().unwrap().stderr).unwrap();
+    assert!(said.contains("until every authority is back"), "{said}");
     assert!(world.run(&format!("job show {job} --token bert")).contains("for authority auth-1"));
     world.kill("agg");
     world.resume("auth-1", "--store auth-1");
@@ -324,6 +327,25 @@ fn an_authority_on_a_snapshot_stops_before_it_releases_another_key() {
     let _parties = start_sum(&world, 3);
     world.until(|| world.said("auth-1", "quorate authority recover"));
     assert!((0..3).all(|bank| !world.said(&format!("bank-{bank}"), "submitted")));
+    world.until(|| world.fail("doctor --store auth-1").contains("STORE_ROLLED_BACK"));
+}
+
+#[test]
+fn a_party_that_is_behind_stops_before_a_job_counts_on_it() {
+    let world = ProcessDeployment::start();
+    let add = |job: &str, numbers: &str| {
+        let data = world.write("d.csv", numbers);
+        let mut parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", job]));
+        assert!(parties.iter_mut().all(ChildProcess::ends));
+    };
+    add(&world.create("first", 2, 1), "1,2,3\n");
+    run_shell(&world, "cp -a a snapshot");
+    add(&world.create("second", 2, 1), "2,2,3\n");
+    run_shell(&world, "rm -f a/store.sqlite-*; cp snapshot/store.sqlite* a");
+    let (job, data) = (world.create("third", 2, 1), world.write("d.csv", "3,2,3\n"));
+    let _stale = world.spawn("a", &data, &["--job", &job]);
+    world.until(|| world.said("a", "STORE_ROLLED_BACK"));
+    assert_eq!(world.status(&job)["joined"], serde_json::json!([]));
 }
 
 #[test]

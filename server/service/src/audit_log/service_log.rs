@@ -141,6 +141,14 @@ fn not_found(what: &str) -> Problem {
 }
 
 impl ServiceLog {
+    /// Fails if a peer has proved that an authority's store is an older copy.
+    pub async fn reject_behind(store: &Store) -> Result<(), StoreError> {
+        if store.get_record(ROLLBACK, "").await?.is_some() {
+            return Err(StoreError::RolledBack(store.dir().to_owned(), AUTHORITY_LOST.to_owned()));
+        }
+        Ok(())
+    }
+
     /// Opens the log of a service. The log gets a new origin on first use, and after a restore or a recovery.
     ///
     /// # Errors
@@ -166,9 +174,7 @@ impl ServiceLog {
             lost,
             presented: Mutex::default(),
         };
-        if store.get_record(ROLLBACK, "").await?.is_some() {
-            return Err(StoreError::RolledBack(store.dir().to_owned(), AUTHORITY_LOST.to_owned()));
-        }
+        Self::reject_behind(store).await?;
         store.enable_log().await?;
         if !store.has_log() {
             tracing::info!("{NO_LOG}");
