@@ -48,7 +48,8 @@ async fn holders_and_the_authority_open_exact_sums() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn another_holder_steps_in_for_one_that_vanished() -> Result<()> {
     let world = Deployment::one(None).await?;
-    let job = world.create(&elgamal(4, 1, 4, 2)).await?;
+    // The job waits for p0 alone only between the answer of p1 and the end of the grace.
+    let job = world.create(&JobSpec { grace_seconds: 10.0, ..elgamal(4, 1, 4, 2) }).await?;
     let last = TrainingGate::default();
     let mut running = Vec::new();
     for party in PARTIES {
