@@ -149,8 +149,9 @@ fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
     world.kill("auth-1");
     let mut revoke = super::quorate();
     revoke.args(["token", "revoke", "anna", "--store"]).arg(world.path("moved"));
-    let said = String::from_utf8(revoke.output().unwrap().stderr).unwrap();
-    assert!(said.contains("until every authority is back"), "{said}");
+    let done = revoke.output().unwrap();
+    let said = super::text(&done.stderr);
+    assert!(done.status.success() && said.contains("until every authority is back"), "{said}");
     assert!(world.run(&format!("job show {job} --token bert")).contains("for authority auth-1"));
     world.kill("agg");
     world.resume("auth-1", "--store auth-1");
