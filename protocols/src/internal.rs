@@ -12,6 +12,7 @@ pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,
 };
+pub use crate::workload::boost::count_noise::CountNoise;
 pub use crate::workload::boost::rules::{
     BLURRED_EDITION, Binning, Growth, LAST_EDITION, PRIVATE_EDITION, SEALED_EDITION,
     SEQUENTIAL_EDITION, Splitting, TreeRules,

@@ -5,6 +5,7 @@ use std::fmt;
 
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::hash_parts;
+use quorate_protocols::internal::CountNoise;
 use quorate_protocols::payload::{LOSS_BITS, OpenedSum, PayloadKind};
 use quorate_protocols::sealed::{TABLE_CELLS, remove_noise};
 use quorate_protocols::workload::{
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::data::Dataset;
+use super::error_table::estimate_rmse;
 use super::roles::find_date_column;
 pub use super::train::held_out::{counts, split};
 use crate::legacy::validation::ValidationRule;
@@ -162,6 +164,11 @@ impl Evaluation {
         let rows = self.rows;
         if rows < LEAST_ROWS {
             return Some(format!("{rows} {noun} are too few to tell"));
+        }
+        if [self.auc, self.rmse, self.log_loss] == [None; 3] {
+            return Some(format!(
+                "the {rows} {noun}, or those of one class, are too few to compute metrics"
+            ));
         }
         if self.auc.is_none() && self.rmse.is_none() {
             return Some(format!(
@@ -333,18 +340,13 @@ impl Evaluation {
             return None;
         }
         let round = round.saturating_sub(1);
+        let variance = CountNoise::of(workload).validation as f64;
         if let Some(target) = spec.real {
-            // Noise in an empty cell of large errors would outweigh all rows.
-            let cells = (0..).zip(table).filter(|(_, rows)| **rows >= LEAST_ROWS.cast_signed());
-            let add = |(rows, sum), (cell, own): (i32, &i64)| {
-                (rows + *own as f64, sum + *own as f64 * libm::exp2(1.5 - f64::from(cell)))
-            };
-            let (rows, squares) = cells.fold((0.0, 0.0), add);
-            let rmse = (rows > 0.0).then(|| target.scale() * (squares / rows).sqrt());
+            let rmse = estimate_rmse(table, variance).map(|error| target.scale() * error);
             let rows = spec.schema.weigh_rows(total(&remove_noise(table)));
             return Some(Self { round, rmse, ..Self::of_number(rows) });
         }
-        let cells = weigh_sealed_table(&spec.schema, table);
+        let cells = weigh_sealed_table(&spec.schema, table, variance);
         Some(Self { round, ..Self::of_rows(Bins::SEALED, &cells, false) })
     }
 
@@ -395,9 +397,7 @@ impl Evaluation {
 /// The rarer class of each bin decides the precision, and noise often outweighs it. With two classes, a count that noise can explain
 /// is therefore drawn towards the count that the bin's other class and its score predict.
 #[expect(clippy::cast_possible_truncation, reason = "a float cast saturates")]
-fn weigh_sealed_table(schema: &Schema, table: &[i64]) -> Vec<i64> {
-    /// Of the noise of two authorities.
-    const VARIANCE: f64 = 8.0;
+fn weigh_sealed_table(schema: &Schema, table: &[i64], variance: f64) -> Vec<i64> {
     let (bins, unit) =
         (Bins::SEALED.count, |cell| schema.most_weight_of(cell / Bins::SEALED.count));
     let counts = table.chunks(bins).flat_map(remove_noise);
@@ -413,8 +413,8 @@ fn weigh_sealed_table(schema: &Schema, table: &[i64]) -> Vec<i64> {
         // Chance, and a model whose odds are off by half.
         let doubt = expected + expected * expected / 4.0;
         let gap = table[rare] as f64 - expected;
-        if gap * gap < 9.0 * (VARIANCE + doubt) {
-            rows[rare] = unit(rare) * (expected + gap * doubt / (doubt + VARIANCE)).max(0.0);
+        if gap * gap < 9.0 * (variance + doubt) {
+            rows[rare] = unit(rare) * (expected + gap * doubt / (doubt + variance)).max(0.0);
         }
     }
     // The total stays, and rounding the running sum keeps the fractions of many cells.
@@ -424,16 +424,6 @@ fn weigh_sealed_table(schema: &Schema, table: &[i64]) -> Vec<i64> {
         Some((sum.round() - before.round()) as i64)
     };
     rows.into_iter().scan(0.0, round).collect()
-}
-
-/// Returns the cell of a squared error in the validation table of sealed trees. The first cell begins at 2, and each next one at half.
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a float cast saturates"
-)]
-pub(super) fn find_error_cell(square: f64) -> usize {
-    ((2.0 - libm::log2(square)) as usize).min(TABLE_CELLS - 1)
 }
 
 /// Six digits: the bins tell no more.
@@ -658,8 +648,11 @@ mod tests {
             let holds = |seed: &u64| {
                 let (mut table, mut rng) = draw(*seed, Bins::SEALED, rows);
                 noise.add_to(&mut rng, &mut table);
-                let found =
-                    Evaluation::of_rows(Bins::SEALED, &weigh_sealed_table(&schema, &table), false);
+                let found = Evaluation::of_rows(
+                    Bins::SEALED,
+                    &weigh_sealed_table(&schema, &table, 16.0),
+                    false,
+                );
                 let [low, high] = found.find_precision_range(&training).unwrap();
                 (low..=high).contains(&truth.average_precision.unwrap())
             };
@@ -815,16 +808,18 @@ mod tests {
     #[test]
     fn noise_does_not_pass_for_mistakes_but_mistakes_stay() {
         let schema = spec(ModelSpec::LOGISTIC, 2, 100).0.train.schema;
-        let precision = |mistakes: i64| {
+        let precision = |mistakes: i64, variance| {
             let mut table: Vec<i64> = (0..64).map(|cell| [4, -3, 2, 3, -4, -2][cell % 6]).collect();
             table[2] += 2000;
             table[28] += mistakes;
             table[32 + 28] += 60;
-            let cells = weigh_sealed_table(&schema, &table);
+            let cells = weigh_sealed_table(&schema, &table, variance);
             Evaluation::of_rows(Bins::SEALED, &cells, false).average_precision.unwrap()
         };
-        assert!(precision(0) > 0.95, "{}", precision(0));
-        assert!((precision(60) - 0.5).abs() < 0.1, "{}", precision(60));
+        for variance in [8.0, 16.0] {
+            let [none, half] = [0, 60].map(|mistakes| precision(mistakes, variance));
+            assert!(none > 0.95 && (half - 0.5).abs() < 0.1, "{none} and {half}");
+        }
     }
 
     #[test]

@@ -15,6 +15,7 @@ pub mod compare;
 pub mod continued;
 pub mod counts;
 pub mod data;
+mod error_table;
 pub mod evaluate;
 pub mod export;
 mod far_codes;

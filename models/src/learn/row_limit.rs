@@ -7,6 +7,7 @@
 use core::fmt;
 
 use quorate_crypto::sum::Ring;
+use quorate_protocols::internal::CountNoise;
 use quorate_protocols::policy::Unit;
 use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, MAX_ROWS, Workload};
 use serde::Serialize;
@@ -45,7 +46,7 @@ impl RowLimit {
     #[must_use]
     pub fn of_result(model: &ModelFile, first_rows: u64) -> Option<Self> {
         let workload = &model.workload;
-        let columns = workload.schema()?.columns.len() as u64;
+        workload.schema()?;
         let (max_rows, first) = (workload.max_table_rows(), &model.history.first()?.members);
         let hides_records = model.noise.as_ref().is_some_and(|noise| noise.unit == Unit::Record);
         let sampled = drawn_rows(max_rows);
@@ -55,8 +56,8 @@ impl RowLimit {
         let has_all_parties = members.all(|party| first.contains(party));
         // A party holds out up to about half of its sample, and the sum may count only the rest.
         let least = if workload.holds_out() { sampled / 3 } else { sampled };
-        // Four deviations of the noise in a sealed job's total, whose variance is at most 6 per column, or 72.
-        let margin = if workload.is_sealed() { (96 * columns.max(12)).isqrt() } else { 0 };
+        // Four deviations of the noise in a sealed job's total.
+        let margin = (16 * CountNoise::of(workload).sketch).isqrt();
         let all_sampled = sampled.saturating_mul(first.len() as u64);
         let cut = if workload.has_private_trees() {
             RowCut::No

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use quorate_protocols::internal::CountNoise;
 use quorate_protocols::workload::Workload;
 
 use super::LearnError;
@@ -12,9 +13,8 @@ use super::held_out::{AlertBin, Evaluation};
 const Z: f64 = 1.96;
 /// How far the precision of held-out rows may be from the one that was asked for.
 const NEAR: f64 = 0.05;
-/// The variance of the noise in a sealed job's count of one class above a threshold: that of about eight
-/// bins. Later editions than 5 have twice as much.
-const SEALED_VARIANCE: f64 = 64.0;
+/// About so many bins add their noise to a sealed job's count of one class above a threshold.
+const NOISY_BINS: u64 = 8;
 
 /// How somebody chooses alerts.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -96,8 +96,7 @@ impl AlertThreshold {
     #[must_use]
     pub fn find_range(&self, training: &Workload) -> [f64; 2] {
         let weigh = |label| training.schema().map_or(1.0, |schema| schema.most_weight_of(label));
-        let draws = if training.opens_exact_values() { 1.0 } else { 2.0 };
-        let noise = if training.is_sealed() { draws * SEALED_VARIANCE } else { 0.0 };
+        let noise = (NOISY_BINS * CountNoise::of(training).validation) as f64;
         self.find_interval([0, 1].map(weigh), noise)
     }
 
@@ -336,7 +335,7 @@ mod tests {
         };
         assert!(found.to_string().contains("between 30 and 70 %"), "{found}");
         let percent = |found: AlertThreshold| {
-            found.find_interval([1.0; 2], SEALED_VARIANCE).map(|end| (100.0 * end).round())
+            found.find_interval([1.0; 2], 64.0).map(|end| (100.0 * end).round())
         };
         assert_eq!(
             [found, AlertThreshold { rows: 200, ..found }].map(percent),

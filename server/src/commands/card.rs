@@ -19,7 +19,8 @@ pub(super) const SEALED_NOISE: &str =
 
 /// The caveat on every figure from the validation rows of a sealed job.
 pub(super) const NOISY_FIGURES: &str = "a sealed job counts its validation rows in coarse bins and with noise, so these \
-    figures are approximate: with 100 cases, the average precision is often off by 0.1";
+    figures are approximate: with 100 cases, the average precision is often off by 0.1, and a mean squared error misses \
+    the few largest errors";
 
 /// Returns the limits of a sealed job's promise. `authorities` are in the order of the manifest.
 pub(super) fn describe_trust<'a>(

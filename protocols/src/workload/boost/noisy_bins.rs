@@ -6,7 +6,8 @@
 //! Trees with noise in their values also keep *landmarks*: the bin of each numeric column's median, and then a numeric target's
 //! reach, or whether the rarer class has many rows. [`Boost`] is released and gains no field, so the landmarks follow its cuts.
 
-use super::blur::{REACH_CELLS, REACH_WEIGHT, choose_reach, has_many_cases};
+use super::blur::{REACH_CELLS, choose_reach, has_many_cases};
+use super::count_noise::{CountNoise, count_draws};
 use super::{Boost, BoostSpec, Buckets, SCORE_BITS, SIDE_BUCKETS};
 
 /// Number of rounds that count cells.
@@ -24,13 +25,6 @@ const SPARE_STEPS: u32 = 16;
 const CROWDED: usize = 16;
 /// Most that a count can be. Opened words are limited to it, so that no sum of them overflows.
 const MOST_COUNT: i64 = 1 << 33;
-
-/// Returns the variance of one authority's noise. A row adds 1 to a count of each numeric column in each round, so all these counts
-/// together move by at most one deviation.
-pub(super) fn variance(spec: &BoostSpec) -> u64 {
-    let of_target = if spec.has_reach() { REACH_WEIGHT.pow(2) } else { 0 };
-    (u64::from(ROUNDS) * count_numbers(spec) + of_target).max(36)
-}
 
 pub(super) fn count_numbers(spec: &BoostSpec) -> u64 {
     spec.features().filter(Option::is_none).count() as u64
@@ -184,9 +178,8 @@ fn find_base(spec: &BoostSpec, totals: &[i64], deviation: f64) -> i64 {
 
 /// Sets the cuts and the initial score of `next`, from the open words of the round before it.
 pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64]) {
-    // The three shares of checked trees add four times the variance.
-    let draws: u64 = if spec.is_blurred() { 4 } else { 2 };
-    let deviation = (draws * variance(spec)).isqrt().cast_signed();
+    let draws = count_draws(spec);
+    let deviation = CountNoise::of_draws(spec, draws).sketch.isqrt().cast_signed();
     let (counts, totals) = words.split_at(words.len().min(next.cuts.len() * (SKETCH_CELLS + 1)));
     if next.round == 1 {
         next.base = find_base(spec, totals, deviation as f64);

@@ -10,6 +10,7 @@ use quorate_crypto::sum::{Ring, SumScheme as _};
 
 use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
+use super::count_noise::CountNoise;
 use super::monotone::{Constraints, to_value};
 use super::rules::{BLURRED_EDITION, SEALED_EDITION, TreeRules};
 use super::splits::{LEAST_ROWS, round_leaf};
@@ -318,15 +319,11 @@ impl BoostSpec {
         }
     }
 
-    /// Returns the variance of the noise that the searcher and the dealer each add to the open words of a round.
+    /// Returns the variance of one draw of noise in the open words of a round.
     pub(crate) fn noise_variance(&self, round: u32, opens_rows: bool) -> u64 {
         let opens_bins = matches!(self.step(round).0, BoostStep::Sketch | BoostStep::Cells);
-        // A validation row counts once for each output.
-        if opens_bins || opens_rows {
-            noisy_bins::variance(self)
-        } else {
-            4 * self.outputs() as u64
-        }
+        let noise = CountNoise::of_draws(self, 1);
+        if opens_bins || opens_rows { noise.sketch } else { noise.validation }
     }
 
     /// Returns the variance of the noise that the searcher and the dealer each add to a round's change of the validation loss, in a

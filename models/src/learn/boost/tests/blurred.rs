@@ -1,8 +1,13 @@
 //! Sealed trees with noise in their values: what they find, and what one row can add.
 
+use quorate_crypto::keys::Identity;
 use quorate_crypto::search::NoiseLots;
 use quorate_crypto::secret::Secret;
-use quorate_protocols::internal::SEALED_EDITION;
+use quorate_crypto::sum::Label;
+use quorate_protocols::internal::{CountNoise, SEALED_EDITION};
+use quorate_protocols::job::Manifest;
+use quorate_protocols::sealed::{TABLE_CELLS, checked::PROTOCOL_ID, open_in_clear};
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Schema};
 
 use super::sealed::{score_rows, seal, thirds};
@@ -122,4 +127,31 @@ fn the_least_gain_of_a_number_keeps_the_unit_of_the_target() {
             assert_eq!(trees(&state).unwrap().trees[0].nodes.len(), nodes, "{gamma} in {edition}");
         }
     }
+}
+
+#[test]
+fn opened_counts_have_the_noise_that_their_readers_assume() {
+    let spec = BoostSpec { trees: 1, held_out_permille: 200, ..make_trees(1, None) };
+    let data = make_rows(300, 1, |row| (row[0] > 0.5).into());
+    let (states, name) = (all_states(&spec, &data), Name::new("t").unwrap());
+    let keys = [1, 2, 3].map(|byte| Identity::from_bytes(&[byte; 64]));
+    let manifest =
+        Manifest::plain(name, keys[0].verify_key(), Vec::new(), PROTOCOL_ID, spec.clone().into());
+    let assumed = CountNoise::of(&manifest.workload);
+    assert_eq!(assumed, CountNoise { sketch: 144, validation: 16 });
+    let last = states.iter().find(|state| trees(state).unwrap().counts_table(&spec)).unwrap();
+    for (state, variance) in [(&states[0], assumed.sketch), (last, assumed.validation)] {
+        let body = Booster::contribution(&mut None, &spec, state, &data).unwrap();
+        let (sum, mut squares) = (OpenedSum { rows: 0, body }, 0);
+        for run in 0..50 {
+            let round = (trees(state).unwrap().round, Label([run; 32]));
+            let opened = open_in_clear(&manifest, round, (state, &sum), keys.each_ref()).unwrap();
+            let cells = opened.body.iter().rev().zip(sum.body.iter().rev()).take(TABLE_CELLS);
+            squares += cells.map(|(noisy, exact)| (noisy - exact).pow(2)).sum::<i64>();
+        }
+        let found = squares as f64 / (50 * TABLE_CELLS) as f64;
+        assert!((found / variance as f64 - 1.0).abs() < 0.1, "{found} for {variance}");
+    }
+    let earlier = BoostSpec { edition: SEALED_EDITION, ..spec }.into();
+    assert_eq!(CountNoise::of(&earlier), CountNoise { sketch: 72, validation: 8 });
 }
