@@ -190,7 +190,7 @@ class ChartTest(unittest.TestCase):
     def test_a_standby_blocks_no_upgrade_and_no_eviction(self) -> None:
         wait = ("--wait", "--timeout=2m")
         self.apply("pair", "role=authority,database.existingSecret=db", *wait)
-        pods = self.wait_for_pods("pair", 2, "authority")
+        pods = self.wait_for_pods("pair", 2, "--database=$(AUTHORITY_DATABASE)")
         self.assertEqual(list(map(list_claims, pods)), [{"store-pair-0"}, {"store-pair-1"}])
         for name, ready in [("pair-0", "True"), ("pair-1", "False")]:
             status = {"phase": "Running", "conditions": [{"type": "Ready", "status": ready}]}
