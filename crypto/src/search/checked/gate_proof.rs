@@ -6,11 +6,12 @@
 //! lanes are the coefficients of one element, which gets a random weight.
 
 use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
 
 use super::field::{
     Factor, Products, add_quarters, multiply, multiply_vectors, repeat, split, weigh_entries,
 };
-use super::rows::{POINTS, RowFolder, evaluate, interpolate, is_row};
+use super::rows::{POINTS, RowFolder, evaluate, interpolate, is_row, reduce_and_wipe};
 use super::simd::{Simd, Vector, ZERO};
 use super::tapes::{Block, ROW_BITS, ROWS, Section, Tapes, wipe};
 use super::transcript::{Element, Transcript, expand, read_all, write_all};
@@ -69,8 +70,9 @@ pub(super) fn prove<S: Simd>(
         point.extend(write_all(&drawn));
         drawn
     };
-    let values = evaluate(simd, shares, &sections).into_iter().enumerate();
-    let first = Vec::from_iter(values.filter(|(at, _)| !is_row(*at)).map(|(_, value)| value));
+    let values = evaluate(simd, shares, &sections);
+    let mut first = Zeroizing::new(Vec::with_capacity(FIRST));
+    first.extend((0..POINTS).filter(|at| !is_row(*at)).map(|at| values[at]));
     let folder = RowFolder::new(simd, &send(&first, ROW_BITS));
     let (xs, ys) = memory[..2 * terms].split_at_mut(terms);
     fold_operands(simd, (shares, &sections), folder, [&mut *xs, &mut *ys]);
@@ -188,9 +190,12 @@ pub(super) fn verify<S: Simd>(
     }
     let sections = weigh_sections(simd, tapes, &challenges.weights);
     let (share, (sent, blinds)) = (tapes.read_share(slot), sent.split_last_chunk::<2>()?);
-    let (mut of_rows, mut others) = (add_results(simd, share, &sections).into_iter(), sent.iter());
-    let value = |at| if is_row(at) { of_rows.next() } else { others.next().copied() };
-    let values = (0..POINTS).map(value).collect::<Option<_>>()?;
+    let results = add_results(simd, share, &sections);
+    let (mut of_rows, mut others) = (results.iter(), sent.iter());
+    let mut values = Zeroizing::new(vec![0; POINTS]);
+    for (at, value) in values.iter_mut().enumerate() {
+        *value = *if is_row(at) { of_rows.next() } else { others.next() }?;
+    }
     let mut claim = interpolate(simd, values, &point[..ROW_BITS]);
     let (last, times) = (point.len() - 1, |a, b| multiply(simd, a, b));
     for (at, [constant, leading]) in (ROW_BITS..).zip(sent[FIRST..].as_chunks().0) {
@@ -205,8 +210,12 @@ pub(super) fn verify<S: Simd>(
 }
 
 /// Returns a share of the first polynomial's value at each row.
-fn add_results<S: Simd>(simd: S, share: &[Block], sections: &[(Section, Factor)]) -> Vec<u128> {
-    let (mut sums, mut values) = (vec![Products::NONE; ROWS], vec![0; ROWS]);
+fn add_results<S: Simd>(
+    simd: S,
+    share: &[Block],
+    sections: &[(Section, Factor)],
+) -> Zeroizing<Vec<u128>> {
+    let mut sums = vec![Products::NONE; ROWS];
     simd.run(
         #[inline(always)]
         || {
@@ -215,12 +224,9 @@ fn add_results<S: Simd>(simd: S, share: &[Block], sections: &[(Section, Factor)]
                     sum.add(simd, *row, weight);
                 }
             }
-            for row in 0..ROWS {
-                values[row] = add_quarters(sums[row].reduce(simd));
-            }
         },
     );
-    values
+    reduce_and_wipe(simd, sums)
 }
 
 /// Returns a share of the multilinear extensions of the weighted x and of y at `point`.

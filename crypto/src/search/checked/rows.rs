@@ -2,6 +2,7 @@
 //! a block at once. Its operands are still bits, so most of its products are ANDs.
 
 use pulp::bytemuck::{cast_slice, pod_read_unaligned};
+use zeroize::Zeroizing;
 
 use super::super::gates::MOST_PROVED_TERMS;
 use super::field::{Factor, Products, add_quarters, multiply, weigh_entries};
@@ -14,6 +15,8 @@ use super::tapes::{Block, ROW_BITS, ROWS, Section, wipe};
 pub(super) const POINTS: usize = 3usize.pow(ROW_BITS as u32);
 /// Terms that are evaluated together, so that the sums leave the cache less often.
 const BATCH_TERMS: usize = MOST_PROVED_TERMS;
+// Gates are padded to a power of two of terms, and the largest must fit a batch.
+const _: () = assert!(BATCH_TERMS.is_power_of_two());
 
 /// Returns whether a point is a row, where the verifiers have shares of the polynomial's value.
 pub(super) fn is_row(point: usize) -> bool {
@@ -25,7 +28,7 @@ pub(super) fn evaluate<S: Simd>(
     simd: S,
     shares: [&[Block]; 2],
     sections: &[(Section, Factor)],
-) -> Vec<u128> {
+) -> Zeroizing<Vec<u128>> {
     let mut sums = vec![Products::NONE; POINTS];
     // The rows, as much again for the sums of their halves, and the products of four rows.
     let mut memory = vec![ZERO; 4 * ROWS * BATCH_TERMS + 2 * 9 * BATCH_TERMS];
@@ -39,15 +42,22 @@ pub(super) fn evaluate<S: Simd>(
         }
     }
     wipe(&mut memory);
-    let mut values = vec![0; POINTS];
+    reduce_and_wipe(simd, sums)
+}
+
+/// Returns the element that each of these secret `sums` stands for.
+pub(super) fn reduce_and_wipe<S: Simd>(simd: S, mut sums: Vec<Products>) -> Zeroizing<Vec<u128>> {
+    let mut values = Zeroizing::new(vec![0; sums.len()]);
     simd.run(
         #[inline(always)]
         || {
-            for at in 0..POINTS {
+            for at in 0..sums.len() {
                 values[at] = add_quarters(sums[at].reduce(simd));
             }
         },
     );
+    sums.fill(Products::NONE);
+    zeroize::optimization_barrier(sums.as_slice());
     values
 }
 
@@ -156,12 +166,16 @@ fn extend<S: BitOps>(simd: S, [a, b, c, d]: [Vector; 4]) -> [Vector; 9] {
 }
 
 /// Returns the first polynomial's value at `point`, given its `values` at all [`POINTS`].
-pub(super) fn interpolate<S: Simd>(simd: S, mut values: Vec<u128>, point: &[u128]) -> u128 {
+pub(super) fn interpolate<S: Simd>(
+    simd: S,
+    mut values: Zeroizing<Vec<u128>>,
+    point: &[u128],
+) -> u128 {
     for r in point {
         let at_r = |[zero, one, leading]: &[u128; 3]| {
             zero ^ multiply(simd, *r, zero ^ one ^ multiply(simd, *leading, r ^ 1))
         };
-        values = values.as_chunks().0.iter().map(at_r).collect();
+        values = Zeroizing::new(values.as_chunks().0.iter().map(at_r).collect());
     }
     values[0]
 }
