@@ -25,7 +25,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 CHART = "server/helm/quorate"
 TOOLS = ROOT / "target/tools/kubernetes"
-RELEASED = "0500cb59"
+RELEASED = "4c979520"
 GROUPS = {
     "deployments": "apis/apps",
     "statefulsets": "apis/apps",

@@ -103,7 +103,7 @@ cd "$FRESH/client-sdk/python"
 options=(-p changed_only)
 while read -r test _; do options+=("--deselect=$test"); done < <(grep -v '^#' "$HERE/tests/released/python.txt")
 export PYTHONPATH=$HERE/tests/released
-run_tests tests --ignore tests/test_torch.py "${options[@]}"
+run_tests tests --ignore=tests/test_{torch,recipes}.py "${options[@]}"
 if test -e "$TORCH/installed-$TORCH_VERSION"; then
-	"$TORCH/bin/python" -m pytest -q -p no:cacheprovider tests/test_torch.py "${options[@]}"
+	"$TORCH/bin/python" -m pytest -q -p no:cacheprovider tests/test_{torch,recipes}.py "${options[@]}"
 fi

@@ -1,5 +1,5 @@
-// Written by `cargo xtask released` from b0f3459, c04b42b, 1ab7489a, 641469f9, 0500cb59.
-// Checked: 29 aliases, 249 constants, 115 exhaustive enums, 2877 fields, 2206 functions, 26 other enums, 42 other structs, 501 whole structs. Checked in part: 76. Not checked: 6.
+// Written by `cargo xtask released` from b0f3459, c04b42b, 1ab7489a, 641469f9, 0500cb59, 4c979520.
+// Checked: 29 aliases, 249 constants, 115 exhaustive enums, 2877 fields, 2208 functions, 26 other enums, 42 other structs, 501 whole structs. Checked in part: 76. Not checked: 6.
 imports!(quorate_client: CsvTrainer JobSpec LocalTraining Party PartyConfig PartyError PartyEvent accountant address api backoff blob bulk caller clock connections engine host identity invitations joining keys learn ledger lines machine numbers pace party payments ports result_file schema_file scoring service services sketching store table table_memory trainer transport values vectors vertical);
 imports!(quorate_client::PartyError: Bug Bulk Call ChangedPin Config Ended Engine LeftOut NameTaken OtherParties Refused Repeated SeenAlone Store Training VoidSum);
 imports!(quorate_client::PartyEvent: BudgetSpent ClockSkew Compared ComparedErrors Connected DataLost DataNote Evaluated Finished Handled Joined KeyAccepted KeyPosted Left ModelKept PassedBy Phase Progress Receipt Refused Result RoundEntered RowsCompared Scored Sealed Shared Trained Unchanged VoidsSum Waiting);
@@ -457,7 +457,7 @@ imports!(quorate_protocols::refusal::Code: BadCiphertext BadKey BadManifest BadP
 imports!(quorate_protocols::refusal::Culprit: Aggregator Authority Party);
 imports!(quorate_protocols::registry: PROTOCOLS ProtocolInfo);
 imports!(quorate_protocols::rejection: Code Culprit Refusal Rejection);
-imports!(quorate_protocols::rejection::Code: BadCiphertext BadKey BadManifest BadPromises BadRoster BadShare BadSignature BadY BelowFloor BelowMinima BudgetSpent CheckSlot DataUnfit Difference Duplicate Expired KeysRetired LabelReuse LabelUsed Late LogForked LogUnseen Malformed MissingTombstones ModelMismatch NoCompanions NotFrozen NothingCommon OutOfBound OutOfOrder Overflow PartyLeft QuorumLost RateLimited ReceiptBroken Released SetTooSmall StateUnreadable StoreRolledBack Tombstoned TooLarge Unavailable UnknownJob UnknownParty UnknownRound UnsupportedVersion WrongLabel WrongLength WrongState);
+imports!(quorate_protocols::rejection::Code: BadCiphertext BadKey BadManifest BadPromises BadRoster BadShare BadSignature BadY BelowFloor BelowMinima BudgetSpent CheckFailed CheckSlot DataUnfit Difference Duplicate Expired KeysRetired LabelReuse LabelUsed Late LogForked LogUnseen Malformed MissingTombstones ModelMismatch NoCompanions NotFrozen NothingCommon OutOfBound OutOfOrder Overflow PartyLeft QuorumLost RateLimited ReceiptBroken Released SetTooSmall StateUnreadable StoreRolledBack Tombstoned TooLarge Unavailable UnknownJob UnknownParty UnknownRound UnsupportedVersion WrongLabel WrongLength WrongState);
 imports!(quorate_protocols::rejection::Culprit: Aggregator Authority Party);
 imports!(quorate_protocols::role: Durability Role);
 imports!(quorate_protocols::role::Durability: Now Soon WithNextStep);
@@ -664,6 +664,7 @@ const _: () = { use quorate_client::Party as This;
     fn join(a0: &This, a1: quorate_crypto::merkle::Hash) { is!(output(<This>::join(a0, a1)), Result<(), quorate_client::PartyError>); }
     fn joined(a0: &This) { is!(output(<This>::joined(a0)), Result<Vec<quorate_protocols::json::Hex32>, quorate_client::PartyError>); }
     fn leave(a0: &This, a1: quorate_crypto::merkle::Hash, a2: quorate_protocols::rejection::Code) { is!(output(<This>::leave(a0, a1, a2)), Result<(), quorate_client::PartyError>); }
+    fn limit_sealed_trainings(a0: &This, a1: Option<u32>) { is!(<This>::limit_sealed_trainings(a0, a1), ()); }
     fn manifest(a0: &This, a1: quorate_crypto::merkle::Hash) { is!(output(<This>::manifest(a0, a1)), Result<quorate_protocols::job::Manifest, quorate_client::PartyError>); }
     fn manifests(a0: &This, a1: &[quorate_protocols::json::Hex32]) { is!(output(<This>::manifests(a0, a1)), Result<std::collections::BTreeMap<quorate_protocols::json::Hex32, quorate_protocols::job::Manifest>, quorate_client::PartyError>); }
     fn may_join(a0: &This, a1: &quorate_protocols::job::Manifest) { is!(output(<This>::may_join(a0, a1)), Result<(), quorate_client::PartyError>); }
@@ -2716,6 +2717,7 @@ const _: () = { use quorate_client::table::TableOrigin as This;
 };
 const _: () = { use quorate_client::table::VectorFile as This;
     fn encode_next(a0: &mut This, a1: bool, a2: &quorate_protocols::job::Manifest, a3: u64) { is!(<This>::encode_next(a0, a1, a2, a3), Result<Option<quorate_client::table::EncodedLine>, quorate_client::values::Unfit>); }
+    fn has_names(a0: This) { is!(<This>::has_names(a0), Result<bool, quorate_client::learn::LearnError>); }
     fn name(a0: &This) { is!(<This>::name(a0), &str); }
     fn next(a0: &mut This, a1: bool, a2: bool) { is!(<This>::next(a0, a1, a2), Result<Option<(u64, _)>, quorate_client::values::Unfit>); }
     fn open(a0: &std::path::Path, a1: &quorate_client::table::ReadOptions, a2: u64) { is!(<This>::open(a0, a1, a2), Result<This, quorate_client::learn::LearnError>); }
@@ -5575,7 +5577,7 @@ const _: () = { use quorate_protocols::rejection::Code as This;
     fn parse(a0: &str) { is!(<This>::parse(a0), Option<This>); }
     fn reason(a0: This) { is!(<This>::reason(a0), &'static str); }
     fn redacted(a0: This) { is!(<This>::redacted(a0), This); }
-    fn shape(value: &This) { match value { This::Malformed {} => {} This::UnsupportedVersion {} => {} This::WrongLength {} => {} This::TooLarge {} => {} This::BadY {} => {} This::BadManifest {} => {} This::BelowMinima {} => {} This::BadSignature {} => {} This::BelowFloor {} => {} This::SetTooSmall {} => {} This::NotFrozen {} => {} This::BadPromises {} => {} This::BadRoster {} => {} This::UnknownParty {} => {} This::UnknownJob {} => {} This::UnknownRound {} => {} This::LabelUsed {} => {} This::LabelReuse {} => {} This::WrongLabel {} => {} This::Tombstoned {} => {} This::Released {} => {} This::MissingTombstones {} => {} This::OutOfOrder {} => {} This::ModelMismatch {} => {} This::Late {} => {} This::Duplicate {} => {} This::ReceiptBroken {} => {} This::WrongState {} => {} This::Expired {} => {} This::CheckSlot {} => {} This::BadCiphertext {} => {} This::BadShare {} => {} This::BadKey {} => {} This::Difference {} => {} This::QuorumLost {} => {} This::Overflow {} => {} This::BudgetSpent {} => {} This::RateLimited {} => {} This::Unavailable {} => {} This::DataUnfit {} => {} This::StateUnreadable {} => {} This::PartyLeft {} => {} This::NothingCommon {} => {} This::KeysRetired {} => {} This::StoreRolledBack {} => {} This::NoCompanions {} => {} This::LogForked {} => {} This::LogUnseen {} => {} This::OutOfBound {} => {} _other => {} } }
+    fn shape(value: &This) { match value { This::Malformed {} => {} This::UnsupportedVersion {} => {} This::WrongLength {} => {} This::TooLarge {} => {} This::BadY {} => {} This::BadManifest {} => {} This::BelowMinima {} => {} This::BadSignature {} => {} This::BelowFloor {} => {} This::SetTooSmall {} => {} This::NotFrozen {} => {} This::BadPromises {} => {} This::BadRoster {} => {} This::UnknownParty {} => {} This::UnknownJob {} => {} This::UnknownRound {} => {} This::LabelUsed {} => {} This::LabelReuse {} => {} This::WrongLabel {} => {} This::Tombstoned {} => {} This::Released {} => {} This::MissingTombstones {} => {} This::OutOfOrder {} => {} This::ModelMismatch {} => {} This::Late {} => {} This::Duplicate {} => {} This::ReceiptBroken {} => {} This::WrongState {} => {} This::Expired {} => {} This::CheckSlot {} => {} This::BadCiphertext {} => {} This::BadShare {} => {} This::BadKey {} => {} This::Difference {} => {} This::QuorumLost {} => {} This::Overflow {} => {} This::BudgetSpent {} => {} This::RateLimited {} => {} This::Unavailable {} => {} This::DataUnfit {} => {} This::StateUnreadable {} => {} This::PartyLeft {} => {} This::NothingCommon {} => {} This::KeysRetired {} => {} This::StoreRolledBack {} => {} This::NoCompanions {} => {} This::LogForked {} => {} This::LogUnseen {} => {} This::OutOfBound {} => {} This::CheckFailed {} => {} _other => {} } }
     fn status(a0: This) { is!(<This>::status(a0), u16); }
 };
 const _: () = { use quorate_protocols::rejection::Culprit as This;

@@ -1,4 +1,4 @@
-//! The requests and manifests of frozen jobs, which 0.5.0 has recorded in `tests/jobs`.
+//! The requests and manifests of frozen jobs, which releases have recorded in `tests/jobs`.
 //!
 //! A job that yields other bytes may not run on released services, or compute something else. After
 //! a deliberate change of a default, `QUORATE_BLESS=1` rewrites `recorded.tsv`.
@@ -19,6 +19,22 @@ use tokio::runtime::Runtime;
 
 use crate::quorate;
 
+/// The services that a job meets.
+#[derive(Clone, Copy)]
+struct RecordedServices {
+    name: &'static str,
+    authorities: u8,
+    /// The latest edition of sealed trees that they announce. Those of edition 5 announce none.
+    edition: Option<u8>,
+}
+
+const SERVICES: [RecordedServices; 3] = [
+    RecordedServices { name: "1", authorities: 1, edition: None },
+    RecordedServices { name: "2", authorities: 2, edition: None },
+    // Their sealed trees have edition 6, and their private ones edition 7.
+    RecordedServices { name: "2 of 0.6.0", authorities: 2, edition: Some(7) },
+];
+
 fn locate(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/jobs").join(name)
 }
@@ -34,9 +50,11 @@ struct Recorder {
 }
 
 impl Recorder {
-    fn start(runtime: &Runtime, authorities: u8) -> Self {
+    fn start(runtime: &Runtime, services: RecordedServices) -> Self {
         let (sender, requests) = channel();
-        let features = Json(json!({ "sealed_trees": authorities > 1 }));
+        let features = Json(
+            json!({ "sealed_trees": services.authorities > 1, "sealed_edition": services.edition }),
+        );
         let record = move |request: String| async move {
             sender.send(request).unwrap();
             Json(json!({ "job": "0".repeat(64) }))
@@ -63,7 +81,8 @@ impl Recorder {
 
 /// Returns the hash of the manifest that an aggregator makes of a request, or the code of its
 /// error.
-fn hash_manifest(request: &str, authorities: u8) -> String {
+fn hash_manifest(request: &str, services: RecordedServices) -> String {
+    let RecordedServices { authorities, edition, .. } = services;
     let name = |text: &str| Name::new(text).unwrap();
     let key = |number: u8| {
         AuthorityKey::of(&name(&format!("a{number}")), 0, &Identity::from_bytes(&[number; 64]))
@@ -77,8 +96,8 @@ fn hash_manifest(request: &str, authorities: u8) -> String {
     let of_file = from_json::<JobFile>(request.as_bytes())
         .and_then(|job| job.into_manifest(name("t"), verify, keys(), salt));
     assert_eq!(resolve(Services::current(authorities > 1)), of_file, "{request}");
-    // The records are those of services whose latest sealed trees have edition 5.
-    let manifest = resolve(Services { sealed_edition: (authorities > 1).then_some(5) });
+    let manifest =
+        resolve(Services { sealed_edition: (authorities > 1).then_some(edition.unwrap_or(5)) });
     manifest.map_or_else(|rejection| rejection.code.to_string(), |job| job.hash().to_string())
 }
 
@@ -95,18 +114,18 @@ fn list_files() -> Vec<(String, String)> {
     files
 }
 
-/// Returns a line for each job: entrance, job, authorities, manifest, and the command's request.
+/// Returns a line for each job: entrance, job, services, manifest, and the command's request.
 fn record() -> Vec<String> {
     let (runtime, folder) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
     let (file, mut lines) = (folder.path().join("job.toml"), Vec::new());
-    for authorities in [1, 2] {
-        let aggregator = Recorder::start(&runtime, authorities);
+    for services in SERVICES {
+        let aggregator = Recorder::start(&runtime, services);
         let mut add = |entrance: &str, job: &str, request: Option<String>| {
-            let manifest = request.as_deref().map(|request| hash_manifest(request, authorities));
+            let manifest = request.as_deref().map(|request| hash_manifest(request, services));
             let manifest = manifest.unwrap_or_else(|| "rejected".to_owned());
             // The other requests stand in their own files.
             let request = request.filter(|_| entrance == "command").unwrap_or_else(|| "-".into());
-            lines.push(format!("{entrance}\t{job}\t{authorities}\t{manifest}\t{request}"));
+            lines.push(format!("{entrance}\t{job}\t{}\t{manifest}\t{request}", services.name));
         };
         for (name, keys) in list_files() {
             std::fs::write(&file, &keys).unwrap();
@@ -120,7 +139,7 @@ fn record() -> Vec<String> {
             let [job, count, request] = line.split('\t').collect::<Vec<_>>()[..] else {
                 panic!("{line}");
             };
-            if count == authorities.to_string() {
+            if count == services.authorities.to_string() {
                 add("python", job, (request != "rejected").then(|| request.to_owned()));
             }
         }
