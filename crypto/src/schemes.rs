@@ -5,7 +5,7 @@ use crate::sum::SumScheme;
 use crate::threshold::elgamal::ElGamal;
 #[cfg(feature = "paillier")]
 use crate::threshold::paillier::PAILLIER;
-#[cfg(any(test, feature = "testkit"))]
+#[cfg(all(feature = "paillier", any(test, feature = "testkit")))]
 use crate::threshold::paillier::PAILLIER_512_INSECURE;
 use crate::threshold::{KeyMaking, ThresholdScheme, ThresholdSum};
 
@@ -18,7 +18,7 @@ static SCHEMES: &[&dyn SumScheme] = &[
     &ThresholdSum(ElGamal),
     #[cfg(feature = "paillier")]
     &ThresholdSum(PAILLIER),
-    #[cfg(any(test, feature = "testkit"))]
+    #[cfg(all(feature = "paillier", any(test, feature = "testkit")))]
     &ThresholdSum(PAILLIER_512_INSECURE),
 ];
 
@@ -46,7 +46,7 @@ static THRESHOLD: &[&dyn ThresholdScheme] = &[
     &ElGamal,
     #[cfg(feature = "paillier")]
     &PAILLIER,
-    #[cfg(any(test, feature = "testkit"))]
+    #[cfg(all(feature = "paillier", any(test, feature = "testkit")))]
     &PAILLIER_512_INSECURE,
 ];
 
@@ -68,7 +68,7 @@ static KEYS: &[&dyn KeyMaking] = &[
     &ElGamal,
     #[cfg(feature = "paillier")]
     &PAILLIER,
-    #[cfg(any(test, feature = "testkit"))]
+    #[cfg(all(feature = "paillier", any(test, feature = "testkit")))]
     &PAILLIER_512_INSECURE,
 ];
 
