@@ -12,10 +12,12 @@ WHEELS=$TARGET/wheels/$PROFILE
 TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 TORCH_VERSION=2.10
-RELEASED=0500cb59
+RELEASED=4c979520
 SCRIPTS=("$HERE"/{scripts/chart,server/deb/test_sbom}.py)
 # Without stored bytecode every process compiles its imports again, and on a busy machine Ray gives up waiting for its agent.
 unset PYTHONDONTWRITEBYTECODE
+# As in the testbed. The wheel of a release has no such switch.
+export QUORATE_NOISE_SEED=${QUORATE_TEST_SEED:-1}
 
 # What the tests need, in an environment that is kept.
 install_tools() {

@@ -8,6 +8,7 @@ pub use crate::legacy::budget_limit::BudgetLimit;
 pub use crate::legacy::note::NoteFields;
 pub use crate::legacy::phase::JobPhase;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
+pub use crate::test_seed::find_test_seed;
 pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,

@@ -31,6 +31,7 @@ pub mod round;
 pub mod sealed;
 pub mod security_properties;
 pub mod stored;
+mod test_seed;
 pub mod text;
 pub mod threshold;
 pub mod tlog;

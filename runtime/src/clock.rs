@@ -4,6 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use getrandom::SysRng;
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::internal::find_test_seed;
 use quorate_protocols::policy::noise::replayable_seed;
 use quorate_protocols::wire::Name;
 use rand_chacha::ChaCha20Rng;
@@ -31,9 +32,10 @@ pub const fn os_rng() -> UnwrapErr<SysRng> {
 #[must_use]
 pub fn noise_rng(seed: Option<&[u8; 32]>, job: &Hash, round: u32, party: &Name) -> ChaCha20Rng {
     let mut start = Zeroizing::new([0; 32]);
-    match seed {
-        Some(seed) => *start = replayable_seed(&noise_seed(seed, job), round, party),
-        None => os_rng().fill_bytes(start.as_mut()),
+    match (seed, find_test_seed("party", party.as_str(), round)) {
+        (Some(seed), _) => *start = replayable_seed(&noise_seed(seed, job), round, party),
+        (None, Some(seed)) => *start = *seed.expose(),
+        (None, None) => os_rng().fill_bytes(start.as_mut()),
     }
     ChaCha20Rng::from_seed(*start)
 }

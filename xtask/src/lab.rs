@@ -1,36 +1,44 @@
-//! The served binary holds no laboratory scheme and no test switch, checked on `cargo tree`.
+//! Checks with `cargo tree` that no user's program holds a laboratory scheme or a test switch.
 
-use anyhow::{Result, bail};
+use std::path::Path;
 
-/// The package whose binary is served.
-const SERVED: &str = "quorate-server";
+use anyhow::{Context as _, Result, bail};
 
-/// Features that no served binary may have.
-const FORBIDDEN: [&str; 3] = ["lab-mife-ref", "testkit", "mutants"];
+/// The packages that `cargo install`, `pip` and `make release` build, each alone.
+const SHIPPED: [&str; 3] = ["quorate-server", "quorate-authority", "quorate-python"];
+
+/// Features that no user's program may have.
+const FORBIDDEN: [&str; 5] = ["lab-mife-ref", "testkit", "mutants", "seeded-noise", "simulation"];
 
 /// The arguments with which cargo prints, a line per package, its name and resolved features.
 /// (`--edges features` would hide what a feature of the root package itself switches on.)
-pub(crate) const TREE: [&str; 11] = [
-    "tree",
-    "--locked",
-    "--offline",
-    "--package",
-    SERVED,
-    "--edges",
-    "normal,build",
-    "--prefix",
-    "none",
-    "--format",
-    "{p}|{f}",
-];
+const TREE: &str = "tree --locked --offline --edges normal,build --prefix none --format {p}|{f}";
+
+/// Returns every forbidden feature of the shipped packages, and of the program of `make demo`.
+///
+/// # Errors
+/// When cargo fails, or the Makefile does not say how the demo is built.
+pub(crate) fn check_builds(root: &Path) -> Result<Vec<String>> {
+    let makefile = std::fs::read_to_string(root.join("Makefile"))?;
+    let demo = makefile.lines().find_map(|line| line.strip_prefix("LEAN := "));
+    let demo = demo.context("the Makefile does not define LEAN")?;
+    let shipped = SHIPPED.map(|package| format!("--package {package}"));
+    let mut findings = Vec::new();
+    for build in shipped.iter().map(String::as_str).chain([demo]) {
+        let tree = crate::cargo(&Vec::from_iter(TREE.split(' ').chain(build.split(' '))))?;
+        let describe = |feature| format!("`cargo build {build}` would enable {feature}");
+        findings.extend(check(&tree)?.into_iter().map(describe));
+    }
+    Ok(findings)
+}
 
 /// Every forbidden feature in the output of cargo with [`TREE`].
 ///
 /// # Errors
 /// When the text is no such tree: a check that finds nothing to check must not pass.
-pub(crate) fn check(tree: &str) -> Result<Vec<String>> {
-    if !tree.starts_with(&format!("{SERVED} v")) {
-        bail!("not a tree of {SERVED}");
+fn check(tree: &str) -> Result<Vec<String>> {
+    if !SHIPPED.iter().any(|package| tree.contains(&format!("{package} v"))) {
+        bail!("the tree has none of {SHIPPED:?}");
     }
     let mut findings = Vec::new();
     for line in tree.lines().filter(|line| !line.is_empty()) {
@@ -41,7 +49,7 @@ pub(crate) fn check(tree: &str) -> Result<Vec<String>> {
         let features = features.strip_suffix(" (*)").unwrap_or(features);
         let name = package.split(' ').next().unwrap_or(package);
         for feature in features.split(',').filter(|feature| FORBIDDEN.contains(feature)) {
-            findings.push(format!("{SERVED} would be built with {name}/{feature}"));
+            findings.push(format!("{name}/{feature}"));
         }
     }
     findings.sort_unstable();
@@ -68,10 +76,7 @@ mod tests {
             for features in [name.to_owned(), format!("default,{name}"), format!("{name},std")] {
                 let line = format!("quorate-crypto v0.1.0 (/quorate/crypto)|{features}");
                 let tree = format!("{SOUND}{line}\n{line} (*)\n");
-                assert_eq!(
-                    check(&tree).unwrap(),
-                    [format!("quorate-server would be built with quorate-crypto/{name}")]
-                );
+                assert_eq!(check(&tree).unwrap(), [format!("quorate-crypto/{name}")]);
             }
         }
     }

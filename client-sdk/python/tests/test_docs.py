@@ -33,6 +33,8 @@ def test_the_readmes_examples_print_what_they_promise(capsys, monkeypatch):
     monkeypatch.chdir(DOCS.parent)
     text = (DOCS.parent / "README.md").read_text() + (DOCS / "vectors.md").read_text()
     for code in re.findall(r"^```python\n(.*?)^```", text, re.M | re.S):
+        # The README's test in Rust trains the default number of trees.
+        code = code.replace('target="fraud"', 'target="fraud", rounds=40')
         exec(compile(code, "README.md", "exec"), {"__name__": "readme"})
     promised = re.findall(r"^print\(.*  # (.*)$", text, re.M)
     assert len(promised) == 2

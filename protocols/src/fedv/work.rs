@@ -22,6 +22,7 @@ use super::{
 };
 use crate::job::{Manifest, RosterEntry};
 use crate::rejection::{Code, Culprit, Rejection};
+use crate::test_seed::find_test_seed;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, decode, encode};
 use crate::workload::VerticalSpec;
@@ -53,7 +54,8 @@ impl Participant<'_> {
     /// Returns the seed from which this party draws the job's tree `number`, whatever its attempt.
     #[must_use]
     pub fn tree_seed(&self, number: u32) -> Secret<[u8; 32]> {
-        self.seed("quorate/tree-seed/1", &[&number.to_le_bytes()])
+        find_test_seed("tree", self.me.as_str(), number)
+            .unwrap_or_else(|| self.seed("quorate/tree-seed/1", &[&number.to_le_bytes()]))
     }
 
     /// The seed of the label noise of one batch, whatever its attempt.

@@ -8,7 +8,7 @@ use quorate_client::learn::data::Table;
 use serde_json::{Value, json};
 
 fn quorate(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_quorate")).args(arguments).output().unwrap()
+    super::quorate().args(arguments).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -91,7 +91,7 @@ fn an_installed_binary_needs_no_file_beside_it() {
     std::fs::create_dir(&here).unwrap();
     std::fs::create_dir(&nothing).unwrap();
     let quorate = |arguments: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        let mut command = super::quorate();
         command.arg("demo").args(arguments).current_dir(&here).env("QUORATE_DATA", &nothing);
         command.output().unwrap()
     };
@@ -161,7 +161,7 @@ fn mistakes_are_answered_with_what_to_do() {
 fn an_interrupted_demo_leaves_no_process_behind() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
-    let mut demo = Command::new(env!("CARGO_BIN_EXE_quorate"))
+    let mut demo = super::quorate()
         .args(["demo", "--data", "tricky", "--rounds", "1000", "--out"])
         .arg(&out)
         .stdout(Stdio::piped())

@@ -114,8 +114,7 @@ fn run_months(trees: &[u32]) -> (Testbed, Vec<String>) {
 
 #[test]
 fn a_window_trains_without_a_person_and_its_noise_is_charged_to_each_month() {
-    // Two models of a few trees differ widely by chance, so the later one gets many more.
-    let (world, stopped) = run_months(&[1, 12]);
+    let (world, stopped) = run_months(&[8, 8]);
     assert_eq!(stopped, [""; 0]);
     let evaluation = "--evaluate 0/live.json --parties 5 --epsilon 4 --title check --if-missing";
     let job = create(&world, evaluation);

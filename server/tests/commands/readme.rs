@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 use std::path::Path;
-use std::process::Command;
+
+use quorate_tests::testbed::{isolated_command, reserve_ports};
 
 const README: &str = include_str!("../../../README.md");
 const VECTORS: &str = include_str!("../../../docs/vectors.md");
@@ -20,7 +21,7 @@ fn two_commands_turn_three_tables_into_scores() {
     let folder = tempfile::tempdir().unwrap();
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     std::os::unix::fs::symlink(docs, folder.path().join("docs")).unwrap();
-    let done = Command::new("timeout")
+    let done = isolated_command("timeout")
         .args(["--kill-after=5", "600", "sh", "-e", "-c", block(README, "sh")])
         .current_dir(folder.path())
         .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
@@ -42,6 +43,9 @@ fn two_commands_turn_three_tables_into_scores() {
     for (found, promised) in read_figures(&printed).into_iter().zip(read_figures(promised)) {
         assert!((found - promised).abs() < 0.15, "{printed}");
     }
+    // A bank's third figure is its own average precision, and the fourth that of the joint model.
+    let gains = Vec::from_iter(read_figures(&printed).chunks(6).map(|bank| bank[3] - bank[2]));
+    assert!(gains.iter().sum::<f64>() > 0.0, "{printed}");
     for (text, count) in [(promised, 1), (&printed, 3)] {
         let (_, alerts) = text.split_once("\nline,id,class,1,reasons\n").expect(text);
         let is_alert = |line: &&str| line.contains(",1,0.") && line.contains(" (value ");
@@ -51,12 +55,12 @@ fn two_commands_turn_three_tables_into_scores() {
 
 #[test]
 fn a_real_job_sums_what_three_banks_know() {
+    let _ports = reserve_ports("vectors");
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let path = std::env::var("PATH").unwrap_or_default();
-    let done = Command::new("timeout")
+    let done = isolated_command("timeout")
         .args(["--kill-after=5", "120", "sh", "-c", block(VECTORS, "sh")])
         .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
-        .env_remove("QUORATE_AGGREGATOR")
         .output()
         .unwrap();
     let (printed, said) =

@@ -4,6 +4,7 @@ use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::portfolio;
+use quorate_tests::testbed::reserve_ports;
 
 use super::*;
 
@@ -26,7 +27,7 @@ fn extract_script(page: &str) -> String {
 pub(super) fn run_script(script: &str, folder: &Path) -> (String, String) {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let path = std::env::var("PATH").unwrap_or_default();
-    let done = Command::new("timeout")
+    let done = isolated_command("timeout")
         .args(["--kill-after=5", "600", "sh", "-e", "-c", script])
         .current_dir(folder)
         .env("PATH", format!("{}:{path}", program.parent().unwrap().display()))
@@ -59,6 +60,7 @@ fn the_tutorial_and_the_guide_run_as_written() {
     let area = auc(&values, &positive);
     assert!(area > 0.8, "{area}");
 
+    let _ports = reserve_ports("guide");
     // The guide leaves it to the reader to stop the servers.
     let guide = extract_script(&read_guide());
     let script = format!("trap 'kill $servers; wait' EXIT\n{guide}\nquorate job list >jobs.txt");
@@ -196,9 +198,8 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let read = |name: &str| std::fs::read_to_string(folder.join("bank-0").join(name)).unwrap();
     let last_line = || read("log").lines().last().unwrap_or_default().to_owned();
     // The older job is the later month's. The first month's job lacks a fourth bank, and is replaced.
-    // Two models of a few trees differ widely by chance, so the later one gets many more.
-    let flags = "--train s.toml --rounds 1 --title";
-    sealed_models::create(&world, "--train s.toml --rounds 16 --title 2 --parties 3");
+    let flags = "--train s.toml --rounds 8 --title";
+    sealed_models::create(&world, &format!("{flags} 2 --parties 3"));
     let job = sealed_models::create(&world, &format!("{flags} 1 --parties 4"));
     let replace = format!(
         "until grep -qs '3 of 4 parties' bank-0/log; do sleep 0.2; done

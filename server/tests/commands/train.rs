@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use quorate_client::learn::model_file::ModelFile;
+use quorate_tests::testbed::NOISE_SEED;
 
 use super::*;
 
@@ -108,6 +109,23 @@ fn the_model_uses_all_rows_and_a_second_training_compares_it() {
         ["amount", "channel", "fraud"]
     );
     assert_eq!(folder.count_covered_rows(), 1800);
+}
+
+#[test]
+fn two_trainings_give_equal_trees_only_with_the_same_seed() {
+    let folder = TrainingFolder::new();
+    let train = |seed: Option<&str>| {
+        let flags = "--target fraud --rounds 2 --depth 2 --validation-fraction 0.3";
+        let mut command = folder.command(&format!("{TABLES} {flags}"));
+        command.env_remove(NOISE_SEED).envs(seed.map(|seed| (NOISE_SEED, seed)));
+        let done = command.output().unwrap();
+        assert!(done.status.success(), "{}", text(&done.stderr));
+        ModelFile::read(&folder.0.path("model.json")).unwrap().state.boost().unwrap().trees.clone()
+    };
+    let seeded = train(Some("7"));
+    assert_eq!(seeded, train(Some("7")));
+    assert_ne!(seeded, train(Some("8")));
+    assert_ne!(train(None), train(None));
 }
 
 #[test]

@@ -10,8 +10,8 @@ mod service;
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Write as _;
-use std::net::TcpListener;
+use std::io::{Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -22,12 +22,17 @@ pub use service::ServiceBuilder;
 /// Far longer than any step takes, so that only a hang reaches it.
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
+/// Fixes the noise of a program with the feature `seeded-noise`.
+pub const NOISE_SEED: &str = "QUORATE_NOISE_SEED";
+
 /// Waits until `is_done` returns true.
 pub fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
     let start = Instant::now();
     while !is_done() {
         assert!(start.elapsed() < PATIENCE, "timed out waiting for {what}");
-        std::thread::sleep(Duration::from_millis(25));
+        // Many checks start a process, which takes the cores from the work that they wait for.
+        let pause = start.elapsed() / 8;
+        std::thread::sleep(pause.clamp(Duration::from_millis(25), Duration::from_millis(500)));
     }
 }
 
@@ -45,18 +50,41 @@ pub fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
+/// Sends a request to a service on loopback, and returns the body of the answer.
+pub fn fetch(base: &str, method: &str, path: &str, body: &str) -> std::io::Result<String> {
+    let mut stream = TcpStream::connect(base.trim_start_matches("http://"))?;
+    stream.set_read_timeout(Some(PATIENCE))?;
+    let headers = format!("host: localhost\r\ncontent-length: {}", body.len());
+    write!(stream, "{method} {path} HTTP/1.0\r\n{headers}\r\n\r\n{body}")?;
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer)?;
+    Ok(answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
+}
+
+/// Waits until no other test, in any process, uses the fixed ports with this name. Dropping the
+/// file frees them.
+pub fn reserve_ports(name: &str) -> File {
+    let path = std::env::temp_dir().join(format!("quorate-ports-{name}.lock"));
+    // Another user's file can be locked, but not written.
+    let lock = File::open(&path).or_else(|_| File::create(&path)).unwrap();
+    lock.lock().unwrap();
+    lock
+}
+
 /// Returns a loopback port that is free now.
 pub fn find_free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
-/// Returns a command that ignores the developer's own aggregator, token, proxy and log level.
+/// Returns a command that ignores the developer's own aggregator, token, proxy and log level. Its
+/// noise follows from `QUORATE_TEST_SEED`, which is 1 by default.
 pub fn isolated_command(program: impl AsRef<Path>) -> Command {
     let mut command = Command::new(program.as_ref());
     let own = "QUORATE_AGGREGATOR QUORATE_TOKEN RUST_LOG HTTPS_PROXY https_proxy NO_PROXY no_proxy";
     for name in own.split(' ') {
         command.env_remove(name);
     }
+    command.env(NOISE_SEED, std::env::var_os("QUORATE_TEST_SEED").unwrap_or_else(|| "1".into()));
     command
 }
 
@@ -69,6 +97,7 @@ pub struct Testbed {
     pub program: PathBuf,
     /// The URL that later commands use by default.
     pub aggregator_url: Option<String>,
+    is_seeded: bool,
     // Declared before the folder, so that the processes end before it is removed.
     running: BTreeMap<String, ChildProcess>,
     dir: tempfile::TempDir,
@@ -77,7 +106,20 @@ pub struct Testbed {
 impl Testbed {
     pub fn new(program: impl Into<PathBuf>) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        Self { program: program.into(), aggregator_url: None, running: BTreeMap::new(), dir }
+        Self {
+            program: program.into(),
+            aggregator_url: None,
+            is_seeded: true,
+            running: BTreeMap::new(),
+            dir,
+        }
+    }
+
+    /// Returns a testbed whose noise is secret, as in a user's program.
+    pub fn with_secret_noise(program: impl Into<PathBuf>) -> Self {
+        let mut testbed = Self::new(program);
+        testbed.is_seeded = false;
+        testbed
     }
 
     pub fn folder(&self) -> &Path {
@@ -116,6 +158,9 @@ impl Testbed {
         let mut command = isolated_command(program);
         command.args(arguments.split_whitespace()).current_dir(self.folder());
         command.envs(self.aggregator_url.iter().map(|url| ("QUORATE_AGGREGATOR", url)));
+        if !self.is_seeded {
+            command.env_remove(NOISE_SEED);
+        }
         command
     }
 

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::process::Command;
 
-use super::Testbed;
+use super::{Testbed, fetch, wait_until};
 
 /// A service before its start. Unless its arguments say otherwise, its store has its name, and it listens on a free port.
 #[derive(Debug)]
@@ -53,11 +53,24 @@ impl ServiceBuilder<'_> {
         self.args(["--listen", address.trim_start_matches("http://")])
     }
 
+    fn has_flag(&self, flag: &str) -> bool {
+        self.command.get_args().any(|word| word == flag)
+    }
+
     /// Starts the service, waits until it listens, and returns its URL.
+    ///
+    /// A new aggregator has then met its authorities. One that returns to its address need not,
+    /// because tests restart it while they are away.
     pub fn serve(mut self) -> String {
-        if !self.command.get_args().any(|word| word == "--store") {
+        let is_new_aggregator = self.has_flag("--authority") && !self.has_flag("--listen");
+        if !self.has_flag("--store") {
             self.command.arg("--store").arg(self.testbed.path(&self.name));
         }
-        self.testbed.serve_command(&self.name, &mut self.command)
+        let url = self.testbed.serve_command(&self.name, &mut self.command);
+        if is_new_aggregator {
+            let is_ready = || fetch(&url, "GET", "/readyz", "").is_ok_and(|body| body == "ready\n");
+            wait_until("the aggregator to be ready", is_ready);
+        }
+        url
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_crypto::keys::Identity;
+use quorate_protocols::internal::find_test_seed;
 use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::pv4fad::forest::{
     BITS, ForestCells, LeafScores, ONE, PaymentsForest, PooledRule, Prior, Totals,
@@ -91,7 +92,10 @@ impl NetworkPlan {
         if usize::from(job.class_bits) != BITS {
             return Err(config(format!("this build's forest has {BITS} class bits")));
         }
-        let seed = |domain| identity.derive_seed(domain, &job.id().0);
+        let seed = |domain| {
+            find_test_seed(domain, "network", 0)
+                .unwrap_or_else(|| identity.derive_seed(domain, &job.id().0))
+        };
         let forest_seed = *seed("quorate/pv-forest/1").expose();
         let mut rng = ChaCha20Rng::from_seed(*seed("quorate/pv-model/1").expose());
         let (model_seed, NetworkTask { payments: all, score }) = (rng.next_u64(), task);

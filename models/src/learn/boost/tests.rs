@@ -1,5 +1,6 @@
 mod blocks;
 mod blurred;
+mod many_seeds;
 mod monotone;
 mod private;
 mod roles;

@@ -12,7 +12,9 @@ use crate::fedv::messages::{
     BatchFreeze, BatchPurpose, LeafRelay, LeafRequest, ScoreKey, VerticalMessage,
 };
 use crate::fedv::trees::pads::{self, PadUse, RelayOrder, batch_bytes, to_bytes, to_word};
-use crate::fedv::trees::{check_exact_sums, leaf_noise, receiver, residual_bits, step};
+use crate::fedv::trees::{
+    check_exact_sums, derive_leaf_seed, draw_leaf_noise, receiver, residual_bits, step,
+};
 use crate::fedv::work::entry;
 use crate::fedv::{
     ScoreExposure, authority_pair, epoch_charge, label_charge, seal_info, seal_long, spec,
@@ -23,6 +25,7 @@ use crate::json::Hex32;
 use crate::machine::{AuditEvent, Context, Output};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
+use crate::test_seed::find_test_seed;
 use crate::wire::message::Message;
 use crate::wire::{Name, Signed};
 use crate::workload::LabelPrivacy;
@@ -271,8 +274,10 @@ impl VerticalAuthorityJob {
                 Rejection::new(Code::BelowFloor, why).blaming(Culprit::Party(owner.party.clone()))
             );
         }
-        let seed = if is_disabled(Check::SameValues) { fresh_hash(cx) } else { ask_hash };
-        let noise = leaf_noise(cx.identity, spec, &seed, (count, residual_bits(spec, rows)?))?;
+        let asked = if is_disabled(Check::SameValues) { fresh_hash(cx) } else { ask_hash };
+        let seed = find_test_seed("leaves", self.me.as_str(), step(&issued.open.fields))
+            .unwrap_or_else(|| derive_leaf_seed(cx.identity, &asked));
+        let noise = draw_leaf_noise(&seed, spec, count, residual_bits(spec, rows)?)?;
         let mut sums = pads::sum_leaves(pads, leaves, count);
         sums.iter_mut()
             .zip(noise.iter())

@@ -32,6 +32,7 @@ use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::dp::{DiscreteGaussian, Ratio};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::secret::Secret;
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 use zeroize::Zeroizing;
@@ -158,13 +159,25 @@ pub fn leaf_noise(
     ask: &Hash,
     (leaves, bits): (usize, u32),
 ) -> Result<Zeroizing<Vec<i64>>, Rejection> {
+    draw_leaf_noise(&derive_leaf_seed(authority, ask), spec, leaves, bits)
+}
+
+pub(super) fn derive_leaf_seed(authority: &Identity, ask: &Hash) -> Secret<[u8; 32]> {
+    authority.derive_seed("quorate/leaf-noise/1", &ask.0)
+}
+
+pub(super) fn draw_leaf_noise(
+    seed: &Secret<[u8; 32]>,
+    spec: &VerticalSpec,
+    leaves: usize,
+    bits: u32,
+) -> Result<Zeroizing<Vec<i64>>, Rejection> {
     let mut noise = Zeroizing::new(vec![0; leaves]);
     if !holds(Check::Budget, spec.labels == LabelPrivacy::Visible) {
         let sigma = leaf_sigma(spec) * f64::from(1u32 << bits);
         let sampler = Ratio::above(sigma * sigma, 0)
             .and_then(DiscreteGaussian::new)
             .map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
-        let seed = authority.derive_seed("quorate/leaf-noise/1", &ask.0);
         sampler.add_to(&mut ChaCha20Rng::from_seed(*seed.expose()), &mut noise);
     }
     Ok(noise)

@@ -22,7 +22,7 @@ use super::messages::{
     CheckRequest, CheckedBegin, Commitment, DealerReport, Introduction, LastStep, PartRequest,
     RunBegun, cover_seed,
 };
-use super::noise::{NoiseSeed, choose_seed};
+use super::noise::NoiseSeed;
 use super::terms::{CheckedRound, OpenedLabel, Part, SearchTerms};
 use crate::job::Manifest;
 use crate::rejection::Rejection;
@@ -60,10 +60,11 @@ impl CheckedStart {
         )?;
         let (keys, first, second) =
             (Identity::generate(rng), searcher.encapsulate(rng)?, dealer.encapsulate(rng)?);
+        let noise = round.choose_seed(Server::Aggregator, &identity);
         let begin = CheckedBegin {
             label,
             exchange: keys.exchange_key(),
-            noise: *cover_seed(&second.0, choose_seed(&identity, round.label).expose()).expose(),
+            noise: *cover_seed(&second.0, noise.expose()).expose(),
             ciphertexts: [first.1, second.1],
             dealer: dealer.signed().clone(),
         };
@@ -98,7 +99,7 @@ impl SearchRun for CheckedStart {
         let opened = Zeroizing::new(opened.ok_or_else(|| malformed("the nonce"))?);
         let run = CheckedRun {
             introduction: decode_own(&opened)?,
-            noise: choose_seed(&identity, round.label),
+            noise: round.choose_seed(Server::Aggregator, &identity),
             subject: Subject::of((&terms.label, round.label), &members, run),
             key_id: terms.label.fields.key,
             halves: round.select(&sum.words)?,

@@ -19,7 +19,6 @@ use super::holder::{Holder, Introduced, PartRun, Statement, derive_output_seed};
 use super::messages::{
     CheckRequest, CheckedBegin, Commitment, DealerReport, Introduction, PartRequest, cover_seed,
 };
-use super::noise::choose_seed;
 use super::terms::CheckedRound;
 use crate::checks::LaterCheck;
 use crate::rejection::Rejection;
@@ -84,7 +83,10 @@ fn evaluate(
     let share = derive_share(identity, &manifest.hash());
     let Introduced { keys, noise } = Introduced {
         keys: Server::Dealer.peers().map(|peer| InputKey::derive(&share, peer)),
-        noise: [choose_seed(identity, set.label), cover_seed(&encapsulated[1], &begin.noise)],
+        noise: [
+            holder.round.choose_seed(Server::Dealer, identity),
+            cover_seed(&encapsulated[1], &begin.noise),
+        ],
     };
     let [of_searcher, of_aggregator] = keys.each_ref().map(InputKey::name);
     holder.check_keys(begin.label.fields.key, &[of_aggregator, of_searcher, begun.key_name])?;

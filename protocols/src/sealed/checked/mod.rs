@@ -1,5 +1,6 @@
 //! Implements checked trees: a round of sealed or private trees in which one cheating server can
-//! only stop the job. `docs/spec/checked.md` is the specification, whose steps the modules cite.
+//! only stop the job or bias its own noise. `docs/spec/checked.md` is the specification, whose
+//! steps the modules cite.
 
 mod aggregator;
 mod card;

@@ -7,7 +7,7 @@
 use quorate_crypto::dp::Ratio;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::hash_parts;
-use quorate_crypto::search::checked::Share;
+use quorate_crypto::search::checked::{Server, Share};
 use quorate_crypto::search::private::choose_vartime;
 use quorate_crypto::search::{NodeNoise, NoiseLots, SearchRule, SearchShape, derive_gaussians};
 use quorate_crypto::secret::Secret;
@@ -21,14 +21,9 @@ use crate::job::Manifest;
 use crate::model::ModelState;
 use crate::payload::OpenedSum;
 use crate::rejection::{Code, Rejection};
+use crate::test_seed::find_test_seed;
 
 pub(super) type NoiseSeed = Secret<[u8; 32]>;
-
-/// Returns the seed that a server chooses: the searcher that of m, the aggregator that of a, and
-/// the dealer that of s.
-pub(super) fn choose_seed(server: &Identity, label: Label) -> NoiseSeed {
-    server.derive_seed("quorate/share-noise/1", &label.0)
-}
 
 /// One share's noise in a part.
 pub(super) struct PartNoise {
@@ -48,6 +43,18 @@ impl PartNoise {
 }
 
 impl CheckedRound {
+    /// Returns the seed that a server chooses: the searcher that of m, the aggregator that of a, and
+    /// the dealer that of s.
+    pub(super) fn choose_seed(&self, server: Server, keys: &Identity) -> NoiseSeed {
+        let drawer = match server {
+            Server::Aggregator => "aggregator",
+            Server::Searcher => "searcher",
+            Server::Dealer => "dealer",
+        };
+        find_test_seed("share", drawer, self.layout.round)
+            .unwrap_or_else(|| keys.derive_seed("quorate/share-noise/1", &self.label.0))
+    }
+
     pub(super) fn draw_noise(
         &self,
         part: &Part,
@@ -94,11 +101,12 @@ impl CheckedRound {
         part: &Part,
         [aggregator, searcher, dealer]: [&Identity; 3],
     ) -> Result<[PartNoise; 3], Rejection> {
-        let draw = |share, keys| self.draw_noise(part, share, &choose_seed(keys, self.label));
+        let draw =
+            |share, server, keys| self.draw_noise(part, share, &self.choose_seed(server, keys));
         Ok([
-            draw(Share::AggregatorAndSearcher, searcher)?,
-            draw(Share::AggregatorAndDealer, aggregator)?,
-            draw(Share::SearcherAndDealer, dealer)?,
+            draw(Share::AggregatorAndSearcher, Server::Searcher, searcher)?,
+            draw(Share::AggregatorAndDealer, Server::Aggregator, aggregator)?,
+            draw(Share::SearcherAndDealer, Server::Dealer, dealer)?,
         ])
     }
 }

@@ -17,7 +17,7 @@ use super::dealer::{admit, bind_answer, name_subject};
 use super::deviation::{Deviation, Sent};
 use super::holder::{Holder, Introduced, PartRun, Statement, derive_output_seed};
 use super::messages::{CheckedBegin, DealerReport, Introduction, LastStep, RunBegun};
-use super::noise::{NoiseSeed, choose_seed};
+use super::noise::NoiseSeed;
 use super::terms::{Part, hash_hints};
 use crate::checks::LaterCheck;
 use crate::rejection::{Code, Rejection};
@@ -58,8 +58,8 @@ impl CheckedSearcher {
         let mut halves = round.select(&sum_pads((manifest, &set), (name, identity), 0..words)?)?;
         halves.iter_mut().for_each(|pad| *pad = pad.wrapping_neg());
         let key = InputKey::derive(&derive_share(identity, &manifest.hash()), Server::Dealer);
-        let (noise, deviation) =
-            (choose_seed(identity, set.label), Deviation::of(Server::Searcher, manifest));
+        let noise = round.choose_seed(Server::Searcher, identity);
+        let deviation = Deviation::of(Server::Searcher, manifest);
         let begun = deviation.pass(Sent::Nonce, RunBegun { run, nonce, key_name: key.name() });
         let introduction =
             Introduction { key: *key.0.expose(), noise: *noise.expose(), other_name: [0; 32] };

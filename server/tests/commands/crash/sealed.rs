@@ -144,7 +144,7 @@ fn finish_training(world: &mut Testbed) -> ModelFile {
 
 #[test]
 fn early_stopping_compares_losses_with_noise() {
-    let mut world = Testbed::new(PROGRAM);
+    let mut world = Testbed::with_secret_noise(PROGRAM);
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     let urls = authorities.each_ref().map(String::as_str);
     world.aggregator_url = Some(world.aggregator("agg", &urls).serve());
@@ -167,7 +167,7 @@ fn private_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_
 }
 
 fn train_through_crashes(flags: &str, count: usize) {
-    let mut world = Testbed::new(PROGRAM);
+    let mut world = Testbed::with_secret_noise(PROGRAM);
     let (test, sightings) = channel();
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     let proxies = authorities.each_ref().map(|url| watch(url, test.clone()));

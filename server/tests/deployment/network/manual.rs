@@ -2,9 +2,10 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use quorate_client::learn::model_file::ModelFile;
+use quorate_tests::testbed::isolated_command;
 
 use super::world::{HOSTS, HostWorld, alone, text};
 
@@ -12,7 +13,7 @@ const MANUAL: &str = include_str!("../../../../docs/deploy.md");
 const TUTORIAL: &str = include_str!("../../../../docs/tutorial.md");
 
 /// The shell blocks of a page with their hosts, in order.
-fn blocks(page: &'static str) -> Vec<(Vec<&'static str>, &'static str)> {
+fn blocks(page: &str) -> Vec<(Vec<&'static str>, &str)> {
     let mut all = Vec::new();
     let mut rest = page;
     while let Some((before, block)) = rest.split_once("\n```sh\n") {
@@ -45,14 +46,12 @@ fn stand_ins(world: &HostWorld) -> std::path::PathBuf {
 fn run(world: &HostWorld, bin: &Path, host: &str, block: &str) -> String {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
     let path = std::env::var("PATH").unwrap_or_default();
-    let done = Command::new("timeout")
+    let done = isolated_command("timeout")
         .args(["--kill-after=5", "600", "sh", "-e", "-c", block])
         .current_dir(world.path(host))
         .env("PATH", format!("{}:{}:{path}", bin.display(), program.display()))
         .env("QUORATE_TEST_HOST", host)
         .env("SAFE", world.path(&format!("{host}-volume")))
-        .env_remove("QUORATE_AGGREGATOR")
-        .env_remove("QUORATE_TOKEN")
         .stdin(Stdio::null())
         .output()
         .unwrap();
@@ -62,7 +61,7 @@ fn run(world: &HostWorld, bin: &Path, host: &str, block: &str) -> String {
 }
 
 /// Runs each block on all of its hosts at once, and returns what they printed.
-fn run_page(world: &HostWorld, page: &'static str) -> Vec<Vec<String>> {
+fn run_page(world: &HostWorld, page: &str) -> Vec<Vec<String>> {
     let bin = stand_ins(world);
     HOSTS.iter().for_each(|host| std::fs::create_dir_all(world.path(host)).unwrap());
     let run_block = |(hosts, block): (Vec<&str>, &str)| {
@@ -99,7 +98,9 @@ fn a_bank_of_the_tutorial_gets_the_model_with_three_commands() {
             )
             .unwrap();
         }
-        let printed = run_page(&world, page).concat().concat();
+        // The README's test trains the default number of trees.
+        let page = page.replace("--parties 3", "--parties 3 --rounds 20");
+        let printed = run_page(&world, &page).concat().concat();
         assert_eq!(
             printed.matches("our own rows alone: average precision").count(),
             3,
