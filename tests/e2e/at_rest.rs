@@ -12,7 +12,8 @@ use quorate_protocols::internal::{JobEnded, SALT_HEADER};
 use quorate_protocols::wire::{Signed, encode};
 
 use crate::harness::{
-    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, spec, unlocked, until, vector,
+    Deployment, HTTP, HttpAnswer, TrainingGate, all_equal, check_exact, spec, unlocked, until,
+    vector,
 };
 use crate::hostile::RawParty;
 use crate::sight::{altered, bytes_under, holds};
@@ -43,7 +44,7 @@ pub(crate) async fn list_remains(store: &Path) -> Result<Vec<String>> {
 
 pub(crate) async fn cancel(world: &Deployment, job: Hash) -> Result<()> {
     let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
-    reqwest::Client::new().delete(url).send().await?.error_for_status()?;
+    HTTP.delete(url).send().await?.error_for_status()?;
     Ok(())
 }
 
@@ -64,7 +65,6 @@ async fn average(banks: &mut [Rounds]) -> Result<()> {
 async fn an_authority_sees_only_salted_model_hashes_until_an_old_party_joins() -> Result<()> {
     let mut world = Deployment::one(None).await?;
     let job = JobSpec::of_average("means", 3, AverageTable { dim: 1, rounds: 6, max_rows: 100 });
-    let job = JobSpec { collect_seconds: 60.0, ..job };
     let job = world.create(&job).await?;
     let mut banks = Vec::new();
     for party in ["a", "b", "c"] {

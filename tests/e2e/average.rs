@@ -10,6 +10,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::workload::DEFAULT_CODE;
 
+use crate::clock::run_alone;
 use crate::harness::{Deployment, PATIENCE, name};
 
 const DIM: usize = 40;
@@ -17,8 +18,7 @@ const ROUNDS: u32 = 60;
 const BANKS: [(&str, u64); 3] = [("a", 100), ("b", 2_500), ("c", 37)];
 
 fn job(table: AverageTable) -> JobSpec {
-    let spec = JobSpec::of_average("means", 3, table);
-    JobSpec { collect_seconds: 60.0, grace_seconds: 0.5, ..spec }
+    JobSpec::of_average("means", 3, table)
 }
 
 /// What a bank makes of the mean: `b` has converged from the start, the others go on.
@@ -135,71 +135,73 @@ async fn one_round(
     Ok(all)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_does_not_fit_is_an_error_and_noise_hides_a_party() -> Result<()> {
-    let world = Deployment::start().await?;
-    let exact = job(AverageTable { dim: 3, rounds: 1, max_rows: 5 });
-    let id = world.create(&exact).await?;
-    let party = world.party("a").await?;
-    let mut rounds: Rounds = party.rounds(id).await?;
-    for (values, rows, what) in [
-        (vec![0.0, 0.0, f64::NAN], 1, "value 2 is not a number"),
-        (vec![0.0, 0.0], 1, "2 values"),
-        (vec![0.0; 3], 0, "max_rows"),
-    ] {
-        let mut given = values.clone();
-        let refused = rounds.average(&mut given, rows).await.unwrap_err().to_string();
-        ensure!(refused.contains(what), "{refused}");
-    }
-    ensure!(rounds.sum(VectorValues::Integers(&[1, 2])).await.is_err());
-    drop((rounds, party));
-    for (large, rows, what) in
-        [(65.0, 1, "65 is beyond clip, which is 64 (value 1)"), (1.0, 6, "max_rows")]
-    {
+#[test]
+fn what_does_not_fit_is_an_error_and_noise_hides_a_party() -> Result<()> {
+    run_alone(async {
+        let world = Deployment::start().await?;
+        let exact = job(AverageTable { dim: 3, rounds: 1, max_rows: 5 });
         let id = world.create(&exact).await?;
-        let mut running = Vec::new();
-        for (party, _) in BANKS {
-            let (connected, own) = (world.party(party).await?, party == "b");
-            running.push(tokio::spawn(async move {
-                let mut values = [0.5, if own { large } else { rows as f64 }, 0.0];
-                let mut rounds = connected.rounds(id).await?;
-                rounds.average(&mut values, if own { rows } else { 1 }).await
-            }));
+        let party = world.party("a").await?;
+        let mut rounds: Rounds = party.rounds(id).await?;
+        for (values, rows, what) in [
+            (vec![0.0, 0.0, f64::NAN], 1, "value 2 is not a number"),
+            (vec![0.0, 0.0], 1, "2 values"),
+            (vec![0.0; 3], 0, "max_rows"),
+        ] {
+            let mut given = values.clone();
+            let refused = rounds.average(&mut given, rows).await.unwrap_err().to_string();
+            ensure!(refused.contains(what), "{refused}");
         }
-        for (task, (party, _)) in running.into_iter().zip(BANKS) {
-            match tokio::time::timeout(PATIENCE, task).await?? {
-                Err(PartyError::VoidSum { round: 0, why }) if party == "b" => {
-                    ensure!(why.contains(what), "{why}");
-                }
-                Err(PartyError::Ended(JobOutcome::Failed { code, .. })) if party != "b" => {
-                    assert_eq!(code, "CHECK_SLOT");
-                }
-                other => bail!("{party}: {other:?}"),
+        ensure!(rounds.sum(VectorValues::Integers(&[1, 2])).await.is_err());
+        drop((rounds, party));
+        for (large, rows, what) in
+            [(65.0, 1, "65 is beyond clip, which is 64 (value 1)"), (1.0, 6, "max_rows")]
+        {
+            let id = world.create(&exact).await?;
+            let mut running = Vec::new();
+            for (party, _) in BANKS {
+                let (connected, own) = (world.party(party).await?, party == "b");
+                running.push(tokio::spawn(async move {
+                    let mut values = [0.5, if own { large } else { rows as f64 }, 0.0];
+                    let mut rounds = connected.rounds(id).await?;
+                    rounds.average(&mut values, if own { rows } else { 1 }).await
+                }));
             }
+            for (task, (party, _)) in running.into_iter().zip(BANKS) {
+                match tokio::time::timeout(PATIENCE, task).await?? {
+                    Err(PartyError::VoidSum { round: 0, why }) if party == "b" => {
+                        ensure!(why.contains(what), "{why}");
+                    }
+                    Err(PartyError::Ended(JobOutcome::Failed { code, .. })) if party != "b" => {
+                        assert_eq!(code, "CHECK_SLOT");
+                    }
+                    other => bail!("{party}: {other:?}"),
+                }
+            }
+            let status = world.status(id).await?;
+            ensure!(status.joined.len() == 3 && status.left.is_empty(), "{status:?}");
         }
-        let status = world.status(id).await?;
-        ensure!(status.joined.len() == 3 && status.left.is_empty(), "{status:?}");
-    }
 
-    for (spec, what) in [
-        (JobSpec { quorum: 2, ..exact.clone() }, "quorum"),
-        (with_noise(exact.clone(), Unit::Record), "max_rows"),
-    ] {
-        let refused = format!("{:#}", world.create(&spec).await.unwrap_err());
-        ensure!(refused.contains(what), "{refused}");
-    }
-    let noisy = job(AverageTable { dim: 3, rounds: 1, max_rows: 1 });
-    let refused = world.create(&with_noise(noisy.clone(), Unit::Record)).await.unwrap_err();
-    ensure!(format!("{refused:#}").contains("party"), "{refused:#}");
-    let id = world.create(&with_noise(noisy, Unit::Party)).await?;
-    let all =
-        one_round(&world, id, [vec![0.5, 0.0, 0.0], vec![0.0, 0.5, 0.0], vec![0.0; 3]]).await?;
-    let (mean, values) = &all[0];
-    ensure!(mean.rows == 3 && all.iter().all(|(_, other)| other == values), "{all:?}");
-    // Noise of the size of the clip, and not of a fixed-point word.
-    let off = (values[0] - 0.5 / 3.0).abs() + (values[1] - 0.5 / 3.0).abs() + values[2].abs();
-    ensure!(off > 1e-6 && off < 60.0, "{values:?}");
-    Ok(())
+        for (spec, what) in [
+            (JobSpec { quorum: 2, ..exact.clone() }, "quorum"),
+            (with_noise(exact.clone(), Unit::Record), "max_rows"),
+        ] {
+            let refused = format!("{:#}", world.create(&spec).await.unwrap_err());
+            ensure!(refused.contains(what), "{refused}");
+        }
+        let noisy = job(AverageTable { dim: 3, rounds: 1, max_rows: 1 });
+        let refused = world.create(&with_noise(noisy.clone(), Unit::Record)).await.unwrap_err();
+        ensure!(format!("{refused:#}").contains("party"), "{refused:#}");
+        let id = world.create(&with_noise(noisy, Unit::Party)).await?;
+        let all =
+            one_round(&world, id, [vec![0.5, 0.0, 0.0], vec![0.0, 0.5, 0.0], vec![0.0; 3]]).await?;
+        let (mean, values) = &all[0];
+        ensure!(mean.rows == 3 && all.iter().all(|(_, other)| other == values), "{all:?}");
+        // Noise of the size of the clip, and not of a fixed-point word.
+        let off = (values[0] - 0.5 / 3.0).abs() + (values[1] - 0.5 / 3.0).abs() + values[2].abs();
+        ensure!(off > 1e-6 && off < 60.0, "{values:?}");
+        Ok(())
+    })
 }
 
 fn with_noise(spec: JobSpec, unit: Unit) -> JobSpec {

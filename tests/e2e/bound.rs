@@ -21,7 +21,9 @@ use quorate_protocols::wire::{decode, decode_first, encode};
 use quorate_protocols::workload::{Robust, RobustBy};
 
 use crate::endings::training;
-use crate::harness::{Deployment, HttpAnswer, PATIENCE, all_equal, logged, name, spec, until};
+use crate::harness::{
+    Deployment, HTTP, HttpAnswer, PATIENCE, all_equal, get, logged, name, spec, until,
+};
 use crate::hostile::RawParty;
 
 /// Trains honestly, and from round 2 on moves one weight by seven times the clip.
@@ -50,8 +52,7 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
         include_str!("../../data/ionosphere.csv").split_once('\n').context("a header")?;
     // The clip is so small that every honest change lies exactly on it.
     let robust = Some(Robust { clip: 0.0625, groups: 1, by: RobustBy::Legato });
-    let spec =
-        JobSpec { robust, max_parties: 7, quorum: 4, grace_seconds: 60.0, ..training(3, 1.0)? };
+    let spec = JobSpec { robust, max_parties: 7, quorum: 4, ..training(3, 1.0)? };
     let job = world.create(&spec.with_proved_bound()?).await?;
     let mut running = Vec::new();
     // The liar is the last to start. Its two companions, p1 and p2, rest from its exclusion on.
@@ -79,7 +80,7 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
         assert_eq!((finished.outcome, finished.rounds), (Outcome::Done, 4));
     }
     let url = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
+    let frozen: Vec<FrozenRound> = get(url).await?.json().await?;
     assert_eq!(frozen.iter().map(|round| round.members.len()).collect::<Vec<_>>(), [7, 7, 4, 4]);
     let left = world.status(job).await?.left;
     let left: Vec<_> = left.iter().map(|left| (left.party.as_str(), left.code.as_str())).collect();
@@ -98,7 +99,7 @@ fn noised_sums(dim: u64) -> Result<JobSpec> {
         clip: Some(100.0),
         data_set: name("rows"),
     };
-    let sums = JobSpec { privacy: Some(privacy), grace_seconds: 60.0, ..spec(2, 2, dim, 1) };
+    let sums = JobSpec { privacy: Some(privacy), ..spec(2, 2, dim, 1) };
     Ok(sums.with_proved_bound()?)
 }
 
@@ -131,12 +132,12 @@ async fn a_party_gets_one_coin_per_label_and_cannot_upload_without_a_proof() -> 
     }
     let view = format!("{url}/view?results=0&wait_ms=0");
     let find_opening = async || {
-        let bytes = reqwest::get(&view).await.ok()?.bytes().await.ok()?;
+        let bytes = get(&view).await.ok()?.bytes().await.ok()?;
         decode_first::<PartyView>(&bytes).ok()?.0.open
     };
     until(async || find_opening().await.is_some()).await?;
     let open = find_opening().await.context("an open round")?;
-    let package = reqwest::get(format!("{url}/package")).await?.bytes().await?;
+    let package = get(format!("{url}/package")).await?.bytes().await?;
     let manifest = decode::<JobPackage>(&package)?.manifest;
     let label = open.peek()?.fields.label(&manifest);
     let len = manifest.step_bytes(0, STEP_SUBMIT)?;
@@ -152,7 +153,7 @@ async fn a_party_gets_one_coin_per_label_and_cannot_upload_without_a_proof() -> 
     assert_eq!(decode::<Hash>(&commit(root).await?.body)?, coin);
     assert_eq!(commit(Hash([9; 32])).await?.code(), "DUPLICATE");
     let body = UploadStart { header: header(root).to_wire(), leaves: ciphertext }.encode()?;
-    let upload = reqwest::Client::new().put(format!("{url}/submissions/{label:?}/p0")).body(body);
+    let upload = HTTP.put(format!("{url}/submissions/{label:?}/p0")).body(body);
     assert_eq!(HttpAnswer::of(upload).await?.code(), "WRONG_STATE");
     Ok(())
 }

@@ -12,7 +12,7 @@ use quorate_protocols::policy::{JobCharges, Mechanism, NoiseSpec, Spent, Unit};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::Message;
 
-use crate::harness::{Deployment, HttpAnswer, name, spec, until};
+use crate::harness::{Deployment, HttpAnswer, get, name, spec, until};
 
 const PARTIES: [&str; 3] = ["p0", "p1", "p2"];
 
@@ -164,7 +164,7 @@ async fn run(world: &Deployment, job: Hash) -> Result<u32> {
 /// What the authority's account of the data set says.
 async fn spent(world: &Deployment) -> Result<Spent> {
     let url = format!("{}/v1/budget?delta=1e-6", world.authorities[0].url());
-    let mut all: Vec<Spent> = reqwest::get(url).await?.error_for_status()?.json().await?;
+    let mut all: Vec<Spent> = get(url).await?.error_for_status()?.json().await?;
     ensure!(all.len() == 1, "{all:?}");
     Ok(all.remove(0))
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::CsvTrainer;
-use quorate_client::api::{JobFile, JobOutcome, JobSpec};
+use quorate_client::api::{JobFile, JobOutcome, JobSpec, JobStatus};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats;
 use quorate_client::party::{DataSource, Finished, PartyData, PartyError, PartyEvent};
@@ -18,7 +18,8 @@ use quorate_protocols::workload::{
     StatsSpec, Workload,
 };
 
-use crate::harness::{Deployment, PATIENCE, name};
+use crate::clock::{run_alone, skip};
+use crate::harness::{Deployment, PATIENCE, name, until};
 
 const HEADER: &str = "amount,region,fraud";
 const THREE: [usize; 3] = [0, 1, 2];
@@ -168,6 +169,18 @@ impl Consortium {
         Ok(ends)
     }
 
+    /// Runs a job that leaves one of its banks out, and so begins only after its grace.
+    async fn take_part_after_grace(&self, job: Hash, banks: &[usize]) -> Result<Vec<BankOutcome>> {
+        let end_grace = async {
+            let is_complete =
+                |status: JobStatus| status.joined.len() + status.left.len() >= banks.len();
+            until(async || self.world.status(job).await.is_ok_and(is_complete)).await?;
+            skip(PATIENCE);
+            anyhow::Ok(())
+        };
+        Ok(tokio::try_join!(self.take_part(job, banks, &[]), end_grace)?.0)
+    }
+
     /// Appends a month of `rows` customers to these banks' tables.
     fn grow(&mut self, banks: &[u32], month: u32, rows: u32) {
         for bank in banks {
@@ -261,52 +274,62 @@ fn is_done(ends: &[BankOutcome]) -> bool {
     ends.iter().all(|end| matches!(&end.finished, Ok(Finished { outcome: Outcome::Done, .. })))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn three_months_of_a_consortium_run_through() -> Result<()> {
-    let mut banks = Consortium::of(7).await?;
-    let five = [0, 1, 2, 3, 4];
-    banks.counts(&five, &[]).await.context("April")?;
+#[test]
+fn three_months_of_a_consortium_run_through() -> Result<()> {
+    run_alone(async {
+        let mut banks = Consortium::of(7).await?;
+        let five = [0, 1, 2, 3, 4];
+        banks.counts(&five, &[]).await.context("April")?;
 
-    // In May everybody has new rows, and bank 3 exports its labels the wrong way round.
-    banks.grow(&[0, 1, 2, 3, 4], 1, 350);
-    let right = banks.tables[3].clone();
-    banks.tables[3].iter_mut().for_each(|row| row.2 = if row.2 == "yes" { "no" } else { "yes" });
-    banks.counts(&five, &[]).await.context("May")?;
-    // It corrects the file. Until it agrees, nobody can subtract its table.
-    banks.tables[3] = right;
-    assert_eq!(banks.stops(&five, &[]).await?, [3]);
-    banks.counts(&five, &[3]).await.context("May, corrected and agreed")?;
+        // In May everybody has new rows, and bank 3 exports its labels the wrong way round.
+        banks.grow(&[0, 1, 2, 3, 4], 1, 350);
+        let right = banks.tables[3].clone();
+        banks.tables[3]
+            .iter_mut()
+            .for_each(|row| row.2 = if row.2 == "yes" { "no" } else { "yes" });
+        banks.counts(&five, &[]).await.context("May")?;
+        // It corrects the file. Until it agrees, nobody can subtract its table.
+        banks.tables[3] = right;
+        assert_eq!(banks.stops(&five, &[]).await?, [3]);
+        banks.counts(&five, &[3]).await.context("May, corrected and agreed")?;
 
-    // A customer of bank 0 is erased. That counts once three other banks have new rows.
-    banks.tables[0].remove(17);
-    assert_eq!(banks.stops(&five, &[]).await?, [0]);
-    banks.grow(&[1, 2], 2, 300);
-    assert_eq!(banks.stops(&five, &[]).await?, [0, 1, 2]);
-    banks.grow(&[3], 2, 300);
-    banks.counts(&five, &[]).await.context("June")?;
+        // A customer of bank 0 is erased. That counts once three other banks have new rows.
+        banks.tables[0].remove(17);
+        assert_eq!(banks.stops(&five, &[]).await?, [0]);
+        banks.grow(&[1, 2], 2, 300);
+        assert_eq!(banks.stops(&five, &[]).await?, [0, 1, 2]);
+        banks.grow(&[3], 2, 300);
+        banks.counts(&five, &[]).await.context("June")?;
 
-    // Bank 5 joins: the others continue without it until it agrees.
-    let six = [0, 1, 2, 3, 4, 5];
-    let (job, ends) = banks.job("with bank 5", &six, 5, &[]).await?;
-    agree(&ends, &five, &banks.pooled(&banks.tables.iter().take(5).collect::<Vec<_>>())?)?;
-    ensure!(matches!(&ends[5].finished, Err(PartyError::LeftOut { .. })), "{:?}", ends[5].finished);
-    let status = banks.world.status(job).await?;
-    ensure!(status.left.len() == 1 && status.left[0].party == name("bank-5"), "{status:?}");
-    banks.counts(&six, &[5]).await.context("with bank 5, which agrees")?;
+        // Bank 5 joins: the others continue without it until it agrees.
+        let six = [0, 1, 2, 3, 4, 5];
+        let spec = JobSpec::of_workload("with bank 5", 6, Workload::Stats(banks.spec.clone()));
+        let job = banks.world.create(&JobSpec { quorum: 5, ..spec }).await?;
+        let ends = banks.take_part_after_grace(job, &six).await?;
+        agree(&ends, &five, &banks.pooled(&banks.tables.iter().take(5).collect::<Vec<_>>())?)?;
+        ensure!(
+            matches!(&ends[5].finished, Err(PartyError::LeftOut { .. })),
+            "{:?}",
+            ends[5].finished
+        );
+        let status = banks.world.status(job).await?;
+        ensure!(status.left.len() == 1 && status.left[0].party == name("bank-5"), "{status:?}");
+        banks.counts(&six, &[5]).await.context("with bank 5, which agrees")?;
 
-    // Bank 4 leaves. Without its word no result of the others is opened.
-    let left = [0, 1, 2, 3, 5];
-    let (_, ends) = banks.job("without bank 4", &left, 5, &[]).await?;
-    for end in &ends {
-        let Ok(Finished { outcome: Outcome::Failed(why), .. }) = &end.finished else {
-            anyhow::bail!("bank {}: {:?}", end.bank, end.finished)
-        };
-        ensure!(why.code == Code::NoCompanions && why.concerns == [name("bank-4")], "{why}");
-    }
-    let leaver = banks.world.party("bank-4").await?;
-    leaver.decide_seen_alone(true).await?;
-    leaver.close().await;
-    banks.counts(&left, &[]).await.context("after the leaver has agreed")
+        // Bank 4 leaves. Without its word no result of the others is opened.
+        let left = [0, 1, 2, 3, 5];
+        let (_, ends) = banks.job("without bank 4", &left, 5, &[]).await?;
+        for end in &ends {
+            let Ok(Finished { outcome: Outcome::Failed(why), .. }) = &end.finished else {
+                anyhow::bail!("bank {}: {:?}", end.bank, end.finished)
+            };
+            ensure!(why.code == Code::NoCompanions && why.concerns == [name("bank-4")], "{why}");
+        }
+        let leaver = banks.world.party("bank-4").await?;
+        leaver.decide_seen_alone(true).await?;
+        leaver.close().await;
+        banks.counts(&left, &[]).await.context("after the leaver has agreed")
+    })
 }
 
 /// A table that no sum has shown is no earlier version, but every other one is.
@@ -618,16 +641,22 @@ async fn a_change_that_no_sum_has_shown_needs_consent_again() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_lone_newcomer_hears_that_a_proved_job_leaves_it_out() -> Result<()> {
-    let banks = Consortium::of(4).await?;
-    let three = [0, 1, 2];
-    let before = banks.pooled(&banks.tables.iter().take(3).collect::<Vec<_>>())?;
-    banks.job("first", &three, 3, &[]).await?;
-    let job = banks.create_proved_job(4, 3).await?;
-    let ends = banks.take_part(job, &[0, 1, 2, 3], &[]).await?;
-    ensure!(matches!(&ends[3].finished, Err(PartyError::LeftOut { .. })), "{:?}", ends[3].finished);
-    agree(&ends, &three, &before)
+#[test]
+fn a_lone_newcomer_hears_that_a_proved_job_leaves_it_out() -> Result<()> {
+    run_alone(async {
+        let banks = Consortium::of(4).await?;
+        let three = [0, 1, 2];
+        let before = banks.pooled(&banks.tables.iter().take(3).collect::<Vec<_>>())?;
+        banks.job("first", &three, 3, &[]).await?;
+        let job = banks.create_proved_job(4, 3).await?;
+        let ends = banks.take_part_after_grace(job, &[0, 1, 2, 3]).await?;
+        ensure!(
+            matches!(&ends[3].finished, Err(PartyError::LeftOut { .. })),
+            "{:?}",
+            ends[3].finished
+        );
+        agree(&ends, &three, &before)
+    })
 }
 
 /// A new column is no change, but the party remembers it, or its changes would never be noticed.

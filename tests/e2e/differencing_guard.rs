@@ -15,6 +15,7 @@ use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{TableSpec, TreeSpec, Workload};
 use tokio::task::JoinHandle;
 
+use crate::clock::{simulate, spawn_role};
 use crate::endings::{tables, training};
 use crate::harness::{Deployment, PATIENCE, TrainingGate, name, until};
 
@@ -73,7 +74,7 @@ async fn tree(
         let round = if number == 3 { held } else { u32::MAX };
         let trainer =
             GatedTrainer(CsvTrainer::new(party.name().clone(), file), round, gate.clone());
-        running.push(tokio::spawn(async move {
+        running.push(spawn_role(PARTIES[number], async move {
             let finished = party.run(job, trainer).await?;
             Ok((party, finished))
         }));
@@ -81,43 +82,49 @@ async fn tree(
     Ok((job, gate, running))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_level_of_an_exact_tree_waits_for_the_parties_of_the_first() -> Result<()> {
-    let (world, dir) = (Deployment::start().await?, tempfile::tempdir()?);
-    let (job, gate, running) = tree(&world, &four(dir.path())?, 1).await?;
-    until(async || world.status(job).await.is_ok_and(|s| s.opened == 1 && s.submitted.len() == 3))
+#[test]
+fn a_level_of_an_exact_tree_waits_for_the_parties_of_the_first() -> Result<()> {
+    simulate(async {
+        let (world, dir) = (Deployment::start().await?, tempfile::tempdir()?);
+        let (job, gate, running) = tree(&world, &four(dir.path())?, 1).await?;
+        until(async || {
+            world.status(job).await.is_ok_and(|s| s.opened == 1 && s.submitted.len() == 3)
+        })
         .await?;
-    // Long after the grace of those who are late.
-    tokio::time::sleep(Duration::from_millis(1500)).await;
-    assert_eq!(world.status(job).await?.opened, 1);
-    gate.open();
-    for task in running {
-        let (party, finished) = tokio::time::timeout(PATIENCE, task).await???;
-        assert_eq!((finished.outcome, finished.rounds), (Outcome::Done, 2));
-        for record in party.results(job).await? {
-            assert_eq!(record.peek()?.members.len(), 4);
+        // Long after the grace of those who are late.
+        tokio::time::sleep(Duration::from_millis(1500)).await;
+        assert_eq!(world.status(job).await?.opened, 1);
+        gate.open();
+        for task in running {
+            let (party, finished) = tokio::time::timeout(PATIENCE, task).await???;
+            assert_eq!((finished.outcome, finished.rounds), (Outcome::Done, 2));
+            for record in party.results(job).await? {
+                assert_eq!(record.peek()?.members.len(), 4);
+            }
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// Who is late in the first round is in none: the others know whom they give their counts with.
-#[tokio::test(flavor = "multi_thread")]
-async fn without_a_party_the_first_round_is_opened_again() -> Result<()> {
-    let (world, dir) = (Deployment::start().await?, tempfile::tempdir()?);
-    let (job, gate, mut running) = tree(&world, &four(dir.path())?, 0).await?;
-    let late = running.pop().context("four run")?;
-    for task in running {
-        let (party, finished) = tokio::time::timeout(PATIENCE, task).await???;
-        assert_eq!((finished.outcome, finished.rounds), (Outcome::Done, 2));
-        for record in party.results(job).await? {
-            let record = record.peek()?;
-            ensure!(record.members == PARTIES[..3].iter().map(|p| name(p)).collect::<Vec<_>>());
-            ensure!(record.round > 0 || record.attempt > 0, "the late one was invited first");
+#[test]
+fn without_a_party_the_first_round_is_opened_again() -> Result<()> {
+    simulate(async {
+        let (world, dir) = (Deployment::start().await?, tempfile::tempdir()?);
+        let (job, gate, mut running) = tree(&world, &four(dir.path())?, 0).await?;
+        let late = running.pop().context("four run")?;
+        for task in running {
+            let (party, finished) = tokio::time::timeout(PATIENCE, task).await???;
+            assert_eq!((finished.outcome, finished.rounds), (Outcome::Done, 2));
+            for record in party.results(job).await? {
+                let record = record.peek()?;
+                ensure!(record.members == PARTIES[..3].iter().map(|p| name(p)).collect::<Vec<_>>());
+                ensure!(record.round > 0 || record.attempt > 0, "the late one was invited first");
+            }
         }
-    }
-    gate.open();
-    let (_, finished) = tokio::time::timeout(PATIENCE, late).await???;
-    assert_eq!(finished.outcome, Outcome::Done);
-    Ok(())
+        gate.open();
+        let (_, finished) = tokio::time::timeout(PATIENCE, late).await???;
+        assert_eq!(finished.outcome, Outcome::Done);
+        Ok(())
+    })
 }

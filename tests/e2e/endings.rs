@@ -15,6 +15,7 @@ use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::ModelSpec;
 use tokio::task::JoinHandle;
 
+use crate::clock::{simulate, take_time};
 use crate::harness::{Deployment, PATIENCE, all_equal, check_exact, name, spec, until};
 
 pub(crate) const PARTIES: [&str; 3] = ["p0", "p1", "p2"];
@@ -163,61 +164,66 @@ async fn values_of_a_job_that_opened_nothing_may_be_given_to_the_next() -> Resul
     check_exact(&all_equal(running).await?, 2, 4, 3)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn values_that_another_job_took_over_are_not_given_to_a_later_attempt() -> Result<()> {
-    let world = Deployment::start().await?;
-    let job = world.create(&JobSpec { collect_seconds: 2.0, ..spec(3, 3, 4, 1) }).await?;
-    let mut running = Vec::new();
-    for party in &PARTIES[..2] {
-        running.push(world.sum(party, job, 4, |_| Ok(())).await?);
-    }
-    let late = |_| {
-        std::thread::sleep(Duration::from_millis(1500));
-        Ok(())
-    };
-    running.push(world.sum("p2", job, 4, late).await?);
-    until(async || world.status(job).await.is_ok_and(|status| status.submitted.len() == 2)).await?;
-    for task in &running {
-        task.abort();
-    }
-    for task in running {
-        let _ = task.await;
-    }
-    // An aggregator that lies about abort certificates gets the values into another job, and then goes on with this one.
-    let folder = world.config("p0")?.store;
-    // An aborted run may hold it for a moment.
-    let store = loop {
-        match Store::open(&folder).await {
-            Err(StoreError::Locked(_)) => tokio::time::sleep(Duration::from_millis(20)).await,
-            opened => break opened?,
+#[test]
+fn values_that_another_job_took_over_are_not_given_to_a_later_attempt() -> Result<()> {
+    simulate(async {
+        let world = Deployment::start().await?;
+        let job = world.create(&JobSpec { collect_seconds: 2.0, ..spec(3, 3, 4, 1) }).await?;
+        let mut running = Vec::new();
+        for party in &PARTIES[..2] {
+            running.push(world.sum(party, job, 4, |_| Ok(())).await?);
         }
-    };
-    let given = store.list_records("plaintext", "").await?;
-    assert_eq!(given.len(), 2, "by its bytes and by its numbers");
-    let other = format!("{}/0", Hash([7; 32])).into_bytes();
-    let taken = |batch: Batch, (name, _): &(String, Vec<u8>)| {
-        batch.put_record("plaintext", name, other.clone())
-    };
-    store.commit(given.iter().fold(Batch::new(), taken)).await?;
-    store.close().await;
-    // What was sealed for the first attempt is sent again; the next attempt gets nothing.
-    let again = world.sum("p0", job, 4, |_| Ok(())).await?;
-    let ended = tokio::time::timeout(PATIENCE, again).await??;
-    ensure!(matches!(ended, Err(PartyError::Repeated { round: 0, .. })), "{ended:?}");
-    assert_eq!(world.status(job).await?.opened, 0);
-    Ok(())
+        let late = |_| {
+            take_time(Duration::from_millis(1500));
+            Ok(())
+        };
+        running.push(world.sum("p2", job, 4, late).await?);
+        until(async || world.status(job).await.is_ok_and(|status| status.submitted.len() == 2))
+            .await?;
+        for task in &running {
+            task.abort();
+        }
+        for task in running {
+            let _ = task.await;
+        }
+        // An aggregator that lies about abort certificates gets the values into another job, and then goes on with this one.
+        let folder = world.config("p0")?.store;
+        // An aborted run may hold it for a moment.
+        let store = loop {
+            match Store::open(&folder).await {
+                Err(StoreError::Locked(_)) => tokio::time::sleep(Duration::from_millis(20)).await,
+                opened => break opened?,
+            }
+        };
+        let given = store.list_records("plaintext", "").await?;
+        assert_eq!(given.len(), 2, "by its bytes and by its numbers");
+        let other = format!("{}/0", Hash([7; 32])).into_bytes();
+        let taken = |batch: Batch, (name, _): &(String, Vec<u8>)| {
+            batch.put_record("plaintext", name, other.clone())
+        };
+        store.commit(given.iter().fold(Batch::new(), taken)).await?;
+        store.close().await;
+        // What was sealed for the first attempt is sent again; the next attempt gets nothing.
+        let again = world.sum("p0", job, 4, |_| Ok(())).await?;
+        let ended = tokio::time::timeout(PATIENCE, again).await??;
+        ensure!(matches!(ended, Err(PartyError::Repeated { round: 0, .. })), "{ended:?}");
+        assert_eq!(world.status(job).await?.opened, 0);
+        Ok(())
+    })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_job_whose_parties_never_come_ends_and_says_who_is_there() -> Result<()> {
-    let world = Deployment::start().await?;
-    let spec = JobSpec { collect_seconds: 4.0, max_attempts: 2, ..spec(3, 3, 4, 1) };
-    let job = world.create(&spec).await?;
-    let lone = world.sum("p0", job, 4, |_| Ok(())).await?;
-    let (code, detail) = failure(&over(&world, job).await?)?;
-    assert_eq!(code, "BELOW_FLOOR");
-    ensure!(detail.starts_with("1 of the 3 parties needed are here"), "{detail}");
-    ensure!(detail.ends_with(": p0"), "{detail}");
-    assert!(matches!(lone.await?, Err(PartyError::Ended(_))));
-    Ok(())
+#[test]
+fn a_job_whose_parties_never_come_ends_and_says_who_is_there() -> Result<()> {
+    simulate(async {
+        let world = Deployment::start().await?;
+        let spec = JobSpec { collect_seconds: 4.0, max_attempts: 2, ..spec(3, 3, 4, 1) };
+        let job = world.create(&spec).await?;
+        let lone = world.sum("p0", job, 4, |_| Ok(())).await?;
+        let (code, detail) = failure(&over(&world, job).await?)?;
+        assert_eq!(code, "BELOW_FLOOR");
+        ensure!(detail.starts_with("1 of the 3 parties needed are here"), "{detail}");
+        ensure!(detail.ends_with(": p0"), "{detail}");
+        assert!(matches!(lone.await?, Err(PartyError::Ended(_))));
+        Ok(())
+    })
 }

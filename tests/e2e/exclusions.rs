@@ -14,7 +14,7 @@ use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{Robust, RobustBy};
 
 use crate::endings::training;
-use crate::harness::{Deployment, PATIENCE, name};
+use crate::harness::{Deployment, PATIENCE, get, name};
 
 /// Trains honestly, but moves one weight by seven times the clip from the round `lies_from` on.
 struct LateLiar {
@@ -45,7 +45,6 @@ fn robust_job(parties: u32, colluders: u32) -> Result<JobSpec> {
         max_parties: parties,
         quorum: 3 + colluders,
         colluders,
-        grace_seconds: 60.0,
         ..training(3, 1.0)?
     };
     Ok(spec.with_proved_bound()?)
@@ -93,7 +92,7 @@ async fn count_members(
         liars.iter().map(|(liar, _)| format!("p{liar} OUT_OF_BOUND")).collect();
     assert_eq!(left, named);
     let url = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
+    let frozen: Vec<FrozenRound> = get(url).await?.json().await?;
     Ok(frozen.iter().map(|round| round.members.len()).collect())
 }
 

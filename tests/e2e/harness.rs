@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, JobStatus, SumTable};
 use quorate_client::party::{Party, PartyConfig, PartyError, SumResult};
+use quorate_client::ports::{self, world};
 use quorate_client::store::{Batch, Store, StoreError};
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
@@ -20,13 +21,24 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
+use crate::clock::spawn_role;
 use crate::sight::altered;
 
 /// Far above what any step takes; only a hang meets it.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(240);
 
+/// One client for all tests, because making one reads the system's certificates. It keeps no
+/// connection, since each test has its own runtime.
+pub(crate) static HTTP: LazyLock<reqwest::Client> =
+    LazyLock::new(|| reqwest::Client::builder().pool_max_idle_per_host(0).build().unwrap());
+
 pub(crate) fn name(text: &str) -> Name {
     Name::new(text).unwrap()
+}
+
+/// Sends a request, also in a simulated world.
+pub(crate) async fn get(url: impl reqwest::IntoUrl) -> reqwest::Result<reqwest::Response> {
+    ports::send(HTTP.get(url)).await
 }
 
 /// A running service.
@@ -40,7 +52,7 @@ pub(crate) struct TestService {
 impl TestService {
     async fn start(role: ServiceRole, store: PathBuf, listener: TcpListener) -> Result<Self> {
         let addr = listener.local_addr()?;
-        let task = tokio::spawn(role.clone().run(store.clone(), listener));
+        let task = spawn_role("service", role.clone().run(store.clone(), listener));
         Ok(Self { role, store, addr, task })
     }
 
@@ -110,7 +122,7 @@ pub(crate) async fn unlocked(store: &Path) -> Result<()> {
 
 async fn wait_ready(url: &str) -> Result<()> {
     let ready = format!("{url}/readyz");
-    until(async || reqwest::get(&ready).await.is_ok_and(|answer| answer.status().is_success()))
+    until(async || get(&ready).await.is_ok_and(|answer| answer.status().is_success()))
         .await
         .context("never ready")
 }
@@ -227,8 +239,14 @@ impl Deployment {
         self.dir.path().join("aggregator/blobs")
     }
 
+    /// Creates a job. On the real clock, only a test that hangs meets its deadlines.
     pub(crate) async fn create(&self, spec: &JobSpec) -> Result<Hash> {
-        let job = Transport::new(PATIENCE)?.create_job(&self.aggregator.url(), spec).await?;
+        let mut spec = spec.clone();
+        if !world::is_running() {
+            spec.grace_seconds = PATIENCE.as_secs_f64();
+            spec.collect_seconds = spec.collect_seconds.max(spec.grace_seconds);
+        }
+        let job = Transport::new(PATIENCE)?.create_job(&self.aggregator.url(), &spec).await?;
         Ok(job)
     }
 
@@ -275,7 +293,7 @@ impl Deployment {
         before: impl Fn(u32) -> Result<()> + Send + 'static,
     ) -> JoinHandle<Result<Vec<SumResult>, PartyError>> {
         let id = connected.entry().party.to_string();
-        tokio::spawn(async move {
+        spawn_role(&id.clone(), async move {
             let vector = move |round| {
                 before(round)?;
                 Ok(vector(&id, round, dim))
@@ -286,7 +304,7 @@ impl Deployment {
 
     pub(crate) async fn status(&self, job: Hash) -> Result<JobStatus> {
         let url = format!("{}/v1/jobs/{job}", self.aggregator.url());
-        Ok(reqwest::get(url).await?.error_for_status()?.json().await?)
+        Ok(get(url).await?.error_for_status()?.json().await?)
     }
 
     pub(crate) async fn facts(&self, service: &TestService) -> Result<Vec<Value>> {
@@ -301,7 +319,7 @@ impl Deployment {
 }
 
 pub(crate) async fn facts(url: &str) -> Result<Vec<Value>> {
-    Ok(reqwest::get(format!("{url}/v1/facts?after=0")).await?.json().await?)
+    Ok(get(format!("{url}/v1/facts?after=0")).await?.json().await?)
 }
 
 /// Whether a rejection with this code is in a service's log.
@@ -316,11 +334,10 @@ pub(crate) fn vector(party: &str, round: u32, dim: u64) -> Vec<i64> {
     (0..dim).map(|i| (seed * 7919 + i64::try_from(i).unwrap() * 104_729) % 1999 - 999).collect()
 }
 
-/// A job of sums of values up to 1000, with short deadlines.
+/// A job of sums of values up to 1000.
 pub(crate) fn spec(parties: u32, quorum: u32, dim: u64, rounds: u32) -> JobSpec {
     JobSpec {
         quorum,
-        grace_seconds: 0.5,
         max_attempts: 1000,
         ..JobSpec::of_sum("sums", parties, SumTable { dim, rounds, max_abs: 1000 })
     }
@@ -365,9 +382,21 @@ impl TrainingGate {
         self.0.store(true, Ordering::SeqCst);
     }
 
+    fn is_open(&self) -> bool {
+        self.0.load(Ordering::SeqCst)
+    }
+
     pub(crate) fn pass(&self) {
-        while !self.0.load(Ordering::SeqCst) {
-            std::thread::sleep(Duration::from_millis(5));
+        let (gate, pause) = (self.clone(), Duration::from_millis(5));
+        if world::is_running() {
+            return world::delay_computation(Box::pin(async move {
+                while !gate.is_open() {
+                    tokio::time::sleep(pause).await;
+                }
+            }));
+        }
+        while !self.is_open() {
+            std::thread::sleep(pause);
         }
     }
 }
@@ -381,7 +410,7 @@ pub(crate) struct HttpAnswer {
 
 impl HttpAnswer {
     pub(crate) async fn of(request: reqwest::RequestBuilder) -> Result<Self> {
-        let answer = request.send().await?;
+        let answer = ports::send(request).await?;
         let status = answer.status().as_u16();
         let kind = answer.headers().get("content-type").map(|k| k.to_str().unwrap().to_owned());
         let body = answer.bytes().await?.to_vec();
@@ -389,7 +418,7 @@ impl HttpAnswer {
     }
 
     pub(crate) async fn post(url: String, body: Vec<u8>) -> Result<Self> {
-        Self::of(reqwest::Client::new().post(url).body(body)).await
+        Self::of(HTTP.post(url).body(body)).await
     }
 
     /// The problem's code, if this is one.

@@ -14,7 +14,7 @@ use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::decode;
 
 use crate::endings::{PARTIES, ended, tables, train, training};
-use crate::harness::Deployment;
+use crate::harness::{Deployment, get};
 
 /// What a process that has only the tables and the recorded sets finds: every evaluation, and the model.
 async fn repeated(
@@ -23,8 +23,8 @@ async fn repeated(
     tables: &[PathBuf],
 ) -> Result<(Vec<Evaluation>, Hash)> {
     let base = format!("{}/v1/jobs/{job}", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(format!("{base}/frozen")).await?.json().await?;
-    let package = reqwest::get(format!("{base}/package")).await?.bytes().await?;
+    let frozen: Vec<FrozenRound> = get(format!("{base}/frozen")).await?.json().await?;
+    let package = get(format!("{base}/package")).await?.bytes().await?;
     let manifest = decode::<JobPackage>(&package)?.manifest;
     let (workload, code) = (&manifest.workload, &manifest.code);
     let schema = workload.schema().context("a table")?;

@@ -6,6 +6,7 @@ use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::policy::noise::sensitivity;
 
+use crate::clock::run_alone;
 use crate::endings::train;
 use crate::harness::{Deployment, PATIENCE, name};
 
@@ -50,18 +51,21 @@ async fn exact_counts_put_every_row_into_one_bin() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn noisy_counts_are_near_the_exact_counts() -> Result<()> {
-    let edges: Vec<u32> = (1..40).collect();
-    let file = (0..4000).fold("age\n".to_owned(), |text, row| text + &format!("{}\n", row % 40));
-    let found =
-        counts(&format!("column = 'age'\nedges = {edges:?}\n{PRIVACY}"), [file.as_str(); 3])
-            .await?;
-    let errors: Vec<i64> = found.iter().take(40).map(|count| (count - 300).abs()).collect();
-    // The noise has a standard deviation of about 6.
-    assert!(found.len() == 41 && errors.iter().all(|error| *error < 80), "{found:?}");
-    assert!(errors.iter().sum::<i64>() > 40, "{found:?}");
-    Ok(())
+#[test]
+fn noisy_counts_are_near_the_exact_counts() -> Result<()> {
+    run_alone(async {
+        let edges: Vec<u32> = (1..40).collect();
+        let file =
+            (0..4000).fold("age\n".to_owned(), |text, row| text + &format!("{}\n", row % 40));
+        let found =
+            counts(&format!("column = 'age'\nedges = {edges:?}\n{PRIVACY}"), [file.as_str(); 3])
+                .await?;
+        let errors: Vec<i64> = found.iter().take(40).map(|count| (count - 300).abs()).collect();
+        // The noise has a standard deviation of about 6.
+        assert!(found.len() == 41 && errors.iter().all(|error| *error < 80), "{found:?}");
+        assert!(errors.iter().sum::<i64>() > 40, "{found:?}");
+        Ok(())
+    })
 }
 
 #[test]

@@ -17,7 +17,7 @@ use quorate_protocols::round::messages::{
 use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_protocols::workload::{Column, ColumnKind, Purpose, Schema, StatsSpec, Workload};
 
-use crate::harness::{Deployment, HttpAnswer, logged, name, spec};
+use crate::harness::{Deployment, HttpAnswer, get, logged, name, spec};
 
 /// A party's keys, held by the test.
 pub(crate) struct RawParty {
@@ -75,8 +75,7 @@ impl LyingAggregator {
         let keys = StoredIdentity::generate(0);
         let mut authorities = Vec::new();
         for url in &urls {
-            let info: AuthorityInfo =
-                reqwest::get(format!("{url}/v1/authority")).await?.json().await?;
+            let info: AuthorityInfo = get(format!("{url}/v1/authority")).await?.json().await?;
             authorities.push(info.key());
         }
         let mut spec = spec(4, 3, 8, 3);
@@ -218,7 +217,7 @@ async fn an_authority_gives_one_key_for_one_frozen_set_and_says_why_not_another(
     ensure!(matches!(Message::from_wire(&key.body)?, Message::FuncKey(_)));
     assert_eq!(key.body, liar.key(0, first.1, &promises).await?.body);
     let bytes = format!("{}/v1/jobs/{}/keys/{:?}", liar.urls[0], liar.manifest.hash(), first.1);
-    let chunk = reqwest::get(format!("{bytes}/chunks/0")).await?.bytes().await?;
+    let chunk = get(format!("{bytes}/chunks/0")).await?.bytes().await?;
     assert_eq!(chunk.len() as u64, liar.manifest.step_bytes(0, 1)?);
 
     // A second key for a subset under the same label, and under a fresh attempt.
@@ -260,7 +259,7 @@ async fn a_repeated_request_gets_the_appended_key_again_or_no_key() -> Result<()
     // The second answer has only the message, because the authority then stores the key.
     let (first, second) = (ask(0, 2).await?, ask(0, 2).await?);
     let stored = format!("{}/v1/jobs/{manifest}/keys/{label:?}/chunks/0", liar.urls[0]);
-    let stored = reqwest::get(stored).await?.bytes().await?;
+    let stored = get(stored).await?.bytes().await?;
     assert_eq!(first.body, [&second.body[..], &stored[..]].concat());
 
     // Some time after a rotation, an authority has only its new keys.

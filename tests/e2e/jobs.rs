@@ -10,7 +10,10 @@ use quorate_client::store::Store;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::rejection::Code;
 
-use crate::harness::{Deployment, PATIENCE, TrainingGate, all_equal, check_exact, spec, until};
+use crate::clock::simulate;
+use crate::harness::{
+    Deployment, PATIENCE, TrainingGate, all_equal, check_exact, get, spec, until,
+};
 use crate::threshold::elgamal;
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
@@ -29,18 +32,18 @@ async fn four_party_sums(scheme: &str) -> Result<()> {
     assert_eq!(status.scheme, scheme);
 
     let base = format!("{}/v1/jobs/{job}", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(format!("{base}/frozen")).await?.json().await?;
+    let frozen: Vec<FrozenRound> = get(format!("{base}/frozen")).await?.json().await?;
     assert_eq!(frozen.iter().map(|f| (f.round, f.attempt)).collect::<Vec<_>>(), [(0, 0), (1, 0)]);
     assert!(frozen.iter().all(|f| f.members.len() == 4));
-    let report: Vec<RoundReport> = reqwest::get(format!("{base}/report")).await?.json().await?;
+    let report: Vec<RoundReport> = get(format!("{base}/report")).await?.json().await?;
     assert_eq!(report.len(), 2);
     assert!(report.iter().all(|r| r.bytes_up > r.bytes_down && r.bytes_down > 0));
     // Nothing of the ciphertexts and keys is left, the sums are.
     let blobs = world.aggregator_blobs().join(job.to_string());
     until(async || !blobs.join("up").exists() && !blobs.join("keys").exists()).await?;
-    let sum = reqwest::get(format!("{base}/results/1/leaves")).await?;
+    let sum = get(format!("{base}/results/1/leaves")).await?;
     assert!(sum.status().is_success());
-    let metrics = reqwest::get(format!("{}/metrics", world.aggregator.url())).await?.text().await?;
+    let metrics = get(format!("{}/metrics", world.aggregator.url())).await?.text().await?;
     assert!(metrics.contains("quorate_facts_total{what=\"round.opened\"}"));
     Ok(())
 }
@@ -55,70 +58,74 @@ async fn four_parties_sum_with_ddh_mcfe() -> Result<()> {
     four_party_sums("ddh-mcfe").await
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_drop_out_costs_no_attempt_and_a_late_joiner_is_taken_in() -> Result<()> {
-    let world = Deployment::start().await?;
-    // The fourth party must not miss a round by chance.
-    let job = world.create(&JobSpec { grace_seconds: 5.0, ..spec(4, 3, 8, 4) }).await?;
-    let joined = TrainingGate::default();
-    let mut running = Vec::new();
-    for party in &PARTIES[..3] {
-        let joined = joined.clone();
-        // The last round waits until the party that dropped out has asked to be invited again.
-        let hold = move |round| {
-            if round == 2 {
-                joined.pass();
-            }
-            Ok(())
-        };
-        running.push(world.sum(party, job, 8, hold).await?);
-    }
-    let dropped = world.sum("p3", job, 8, |_| bail!("the disk is on fire")).await?;
-    assert!(matches!(dropped.await?, Err(PartyError::Training(_))));
-    until(async || world.status(job).await.is_ok_and(|status| status.opened == 2)).await?;
-    let late = world.sum("p3", job, 8, |_| Ok(())).await?;
-    until(async || world.status(job).await.is_ok_and(|status| status.joined.len() == 4)).await?;
-    joined.open();
-    running.push(late);
-    let sums = all_equal(running).await?;
-    check_exact(&sums, 4, 8, 3)?;
-    let members: Vec<usize> = sums.iter().map(|sum| sum.members.len()).collect();
-    assert_eq!(members, [3, 3, 3, 4]);
-    assert_eq!(world.count("attempt.given-up").await?, 0);
-    Ok(())
+#[test]
+fn a_drop_out_costs_no_attempt_and_a_late_joiner_is_taken_in() -> Result<()> {
+    simulate(async {
+        let world = Deployment::start().await?;
+        let job = world.create(&spec(4, 3, 8, 4)).await?;
+        let joined = TrainingGate::default();
+        let mut running = Vec::new();
+        for party in &PARTIES[..3] {
+            let joined = joined.clone();
+            // The last round waits until the party that dropped out has asked to be invited again.
+            let hold = move |round| {
+                if round == 2 {
+                    joined.pass();
+                }
+                Ok(())
+            };
+            running.push(world.sum(party, job, 8, hold).await?);
+        }
+        let dropped = world.sum("p3", job, 8, |_| bail!("the disk is on fire")).await?;
+        assert!(matches!(dropped.await?, Err(PartyError::Training(_))));
+        until(async || world.status(job).await.is_ok_and(|status| status.opened == 2)).await?;
+        let late = world.sum("p3", job, 8, |_| Ok(())).await?;
+        until(async || world.status(job).await.is_ok_and(|status| status.joined.len() == 4))
+            .await?;
+        joined.open();
+        running.push(late);
+        let sums = all_equal(running).await?;
+        check_exact(&sums, 4, 8, 3)?;
+        let members: Vec<usize> = sums.iter().map(|sum| sum.members.len()).collect();
+        assert_eq!(members, [3, 3, 3, 4]);
+        assert_eq!(world.count("attempt.given-up").await?, 0);
+        Ok(())
+    })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_missed_quorum_is_tombstoned_and_retried_over_the_same_plaintexts() -> Result<()> {
-    let world = Deployment::start().await?;
-    let spec = JobSpec { collect_seconds: 2.0, ..spec(4, 3, 8, 2) };
-    let job = world.create(&spec).await?;
-    let slow = TrainingGate::default();
-    let trained = Arc::new(AtomicUsize::new(0));
-    let mut running = Vec::new();
-    for (index, party) in PARTIES.iter().enumerate() {
-        let (slow, trained) = (slow.clone(), Arc::clone(&trained));
-        let hold = move |round| {
-            if index == 0 && round == 0 {
-                trained.fetch_add(1, Ordering::SeqCst);
-            } else if index >= 2 {
-                slow.pass();
-            }
-            Ok(())
-        };
-        running.push(world.sum(party, job, 8, hold).await?);
-    }
-    until(async || world.count("attempt.given-up").await.is_ok_and(|count| count >= 2)).await?;
-    slow.open();
-    let sums = all_equal(running).await?;
-    check_exact(&sums, 2, 8, 3)?;
-    let base = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(base).await?.json().await?;
-    assert!(frozen[0].attempt >= 2, "{frozen:?}");
-    assert_eq!(trained.load(Ordering::SeqCst), 1, "a retry must not train again");
-    let facts = world.facts(&world.authorities[0]).await?;
-    assert!(facts.iter().any(|audit_event| audit_event["predicate"] == "key.tombstoned"));
-    Ok(())
+#[test]
+fn a_missed_quorum_is_tombstoned_and_retried_over_the_same_plaintexts() -> Result<()> {
+    simulate(async {
+        let world = Deployment::start().await?;
+        let spec = JobSpec { collect_seconds: 2.0, ..spec(4, 3, 8, 2) };
+        let job = world.create(&spec).await?;
+        let slow = TrainingGate::default();
+        let trained = Arc::new(AtomicUsize::new(0));
+        let mut running = Vec::new();
+        for (index, party) in PARTIES.iter().enumerate() {
+            let (slow, trained) = (slow.clone(), Arc::clone(&trained));
+            let hold = move |round| {
+                if index == 0 && round == 0 {
+                    trained.fetch_add(1, Ordering::SeqCst);
+                } else if index >= 2 {
+                    slow.pass();
+                }
+                Ok(())
+            };
+            running.push(world.sum(party, job, 8, hold).await?);
+        }
+        until(async || world.count("attempt.given-up").await.is_ok_and(|count| count >= 2)).await?;
+        slow.open();
+        let sums = all_equal(running).await?;
+        check_exact(&sums, 2, 8, 3)?;
+        let base = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
+        let frozen: Vec<FrozenRound> = get(base).await?.json().await?;
+        assert!(frozen[0].attempt >= 2, "{frozen:?}");
+        assert_eq!(trained.load(Ordering::SeqCst), 1, "a retry must not train again");
+        let facts = world.facts(&world.authorities[0]).await?;
+        assert!(facts.iter().any(|audit_event| audit_event["predicate"] == "key.tombstoned"));
+        Ok(())
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,6 +7,7 @@ mod bound;
 mod budget;
 mod by_name;
 mod cheating_servers;
+mod clock;
 mod companions;
 mod differencing_guard;
 mod endings;
@@ -18,6 +19,8 @@ mod histogram;
 mod hostile;
 mod jobs;
 mod judged;
+#[path = "../replay/libc.rs"]
+mod libc;
 mod named;
 mod payments;
 mod redaction;

@@ -10,7 +10,7 @@ use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workloa
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
-use crate::harness::{Deployment, name};
+use crate::harness::{Deployment, get, name};
 
 const IBAN: &str = "DE89370400440532013000";
 
@@ -49,13 +49,12 @@ async fn answering(answers: Vec<(&'static str, Vec<u8>)>) -> Result<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_party_joins_no_job_that_names_a_customer() -> Result<()> {
     let world = Deployment::start().await?;
-    let info =
-        reqwest::get(format!("{}/v1/aggregator", world.aggregator.url())).await?.bytes().await?;
+    let info = get(format!("{}/v1/aggregator", world.aggregator.url())).await?.bytes().await?;
     let known: AggregatorInfo = serde_json::from_slice(&info)?;
     let mut authorities = Vec::new();
     for authority in &world.authorities {
         let url = format!("{}/v1/authority", authority.url());
-        authorities.push(reqwest::get(url).await?.json::<AuthorityInfo>().await?.key());
+        authorities.push(get(url).await?.json::<AuthorityInfo>().await?.key());
     }
     // A new version makes no such manifest.
     let spec = JobSpec::of_workload("statistics", 3, stats("web"));

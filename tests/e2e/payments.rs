@@ -23,6 +23,7 @@ use quorate_protocols::workload::{PaymentsJobSpec, QueryLimits, Workload};
 use tokio::task::JoinHandle;
 
 use crate::at_rest::{cancel, list_remains};
+use crate::clock::{simulate, spawn_role};
 use crate::harness::{Deployment, HttpAnswer, PATIENCE, name, until};
 use crate::sight::{bytes_under, holds, tapped};
 
@@ -69,11 +70,7 @@ impl PaymentsData {
 
     fn job(&self, spec: PaymentsJobSpec) -> JobSpec {
         let parties = u32::try_from(self.accounts.len()).unwrap() + 1;
-        JobSpec {
-            quorum: 3,
-            grace_seconds: 0.1,
-            ..JobSpec::of_workload("payments", parties, Workload::Payments(spec))
-        }
+        JobSpec { quorum: 3, ..JobSpec::of_workload("payments", parties, Workload::Payments(spec)) }
     }
 
     /// What training and scoring in the clear give, for what the network says it drew.
@@ -108,7 +105,7 @@ async fn start(
         via.clone_into(&mut config.aggregator);
     }
     let connected = world.connect(config).await?;
-    Ok(tokio::spawn(async move { connected.run_payments(job, part).await }))
+    Ok(spawn_role(party.as_str(), async move { connected.run_payments(job, part).await }))
 }
 
 fn bank_part(data: &PaymentsData, bank: &Name) -> PaymentsPart {
@@ -318,33 +315,38 @@ async fn a_cancelled_payments_job_leaves_no_row_and_no_key_share() -> Result<()>
 
 /// A bank that goes away is left out and not accused; what it was to answer is not scored; the rest is as
 /// in the clear without it.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bank_that_is_lost_is_left_out() -> Result<()> {
-    let data = PaymentsData::new(4, 200)?;
-    let world = Deployment::one(None).await?;
-    let spec = data.spec();
-    let job = JobSpec { collect_seconds: 20.0, ..data.job(spec.clone()) };
-    let job = world.create(&job).await?;
-    let mut banks: BTreeMap<Name, PaymentsTask> = BTreeMap::new();
-    for bank in data.accounts.keys() {
-        banks.insert(bank.clone(), start(&world, None, job, bank, bank_part(&data, bank)).await?);
-    }
-    let running = start(&world, None, job, &name("network"), network_part(&data, 30)).await?;
-    // The last bank takes part in the key and is gone soon after it.
-    until(async || world.count("letters.carried").await.is_ok_and(|count| count == 1)).await?;
-    let (_, gone) = banks.pop_last().context("a bank")?;
-    gone.abort();
-    let _ = gone.await;
-    let finished = ended(running).await?;
-    let network = finished.network.context("the network's part")?;
-    data.check(&spec, &network)?;
-    let replay = network.replay.as_ref().context("a replay")?;
-    let lost = replay.counted.iter().filter(|counted| !**counted).count();
-    ensure!(lost > 0 && !network.unscored.is_empty(), "{lost} rows, {:?}", network.unscored);
-    for bank in banks.into_values() {
-        ended(bank).await?;
-    }
-    Ok(())
+#[test]
+fn a_bank_that_is_lost_is_left_out() -> Result<()> {
+    simulate(async {
+        let data = PaymentsData::new(4, 200)?;
+        let world = Deployment::one(None).await?;
+        let spec = data.spec();
+        let job = JobSpec { collect_seconds: 20.0, ..data.job(spec.clone()) };
+        let job = world.create(&job).await?;
+        let mut banks: BTreeMap<Name, PaymentsTask> = BTreeMap::new();
+        for bank in data.accounts.keys() {
+            banks.insert(
+                bank.clone(),
+                start(&world, None, job, bank, bank_part(&data, bank)).await?,
+            );
+        }
+        let running = start(&world, None, job, &name("network"), network_part(&data, 30)).await?;
+        // The last bank takes part in the key and is gone soon after it.
+        until(async || world.count("letters.carried").await.is_ok_and(|count| count == 1)).await?;
+        let (_, gone) = banks.pop_last().context("a bank")?;
+        gone.abort();
+        let _ = gone.await;
+        let finished = ended(running).await?;
+        let network = finished.network.context("the network's part")?;
+        data.check(&spec, &network)?;
+        let replay = network.replay.as_ref().context("a replay")?;
+        let lost = replay.counted.iter().filter(|counted| !**counted).count();
+        ensure!(lost > 0 && !network.unscored.is_empty(), "{lost} rows, {:?}", network.unscored);
+        for bank in banks.into_values() {
+            ended(bank).await?;
+        }
+        Ok(())
+    })
 }
 
 /// A job with noise charges every bank and the authority; an authority whose ledger is spent releases

@@ -10,12 +10,11 @@ use quorate_protocols::job::RosterEntry;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::Leave;
 use quorate_protocols::wire::{decode, encode};
-use reqwest::Client;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 
-use crate::harness::{Deployment, name};
+use crate::harness::{Deployment, HTTP, PATIENCE, get, name};
 
 impl Deployment {
     fn url(&self, path: &str) -> String {
@@ -23,7 +22,7 @@ impl Deployment {
     }
 
     async fn get(&self, path: &str) -> Value {
-        let answer = reqwest::get(self.url(path)).await.unwrap();
+        let answer = get(self.url(path)).await.unwrap();
         answer.error_for_status().unwrap().json().await.unwrap()
     }
 
@@ -37,7 +36,7 @@ impl Deployment {
     }
 
     async fn post(&self, url: &str, body: Vec<u8>) -> Vec<u8> {
-        let answer = Client::new().post(url).body(body).send().await.unwrap();
+        let answer = HTTP.post(url).body(body).send().await.unwrap();
         answer.error_for_status().unwrap().bytes().await.unwrap().to_vec()
     }
 }
@@ -69,7 +68,7 @@ async fn a_job_whose_creator_hangs_up_is_run() {
             world.approved(job["job"].as_str().unwrap()).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), work).await.expect("a job is never begun");
+    tokio::time::timeout(PATIENCE, work).await.expect("a job is never begun");
 }
 
 /// A party of an earlier version says why it leaves, which may follow from its table: the others learn that it left.
@@ -113,7 +112,7 @@ async fn nobody_is_told_why_a_party_left() {
         "/console/jobs/JOB",
         "/console/events",
     ] {
-        let answer = reqwest::get(world.url(&path.replace("JOB", job))).await.unwrap();
+        let answer = get(world.url(&path.replace("JOB", job))).await.unwrap();
         assert!(answer.status().is_success(), "{path}: {}", answer.status());
         let text = String::from_utf8_lossy(&answer.bytes().await.unwrap()).into_owned();
         for reason in [Code::DataUnfit.as_str(), Code::DataUnfit.reason()] {

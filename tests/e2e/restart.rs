@@ -3,7 +3,7 @@
 use anyhow::Result;
 use quorate_client::api::{JobOutcome, JobStatus};
 
-use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, spec, until};
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, get, spec, until};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_service_restarts_in_the_middle_and_no_sum_is_lost() -> Result<()> {
@@ -60,7 +60,7 @@ async fn every_service_restarts_in_the_middle_and_no_sum_is_lost() -> Result<()>
 
 /// Whether `count` parties have submitted to this round, or it is over.
 pub(crate) async fn submitted(url: &str, count: usize, round: u32) -> bool {
-    let Ok(answer) = reqwest::get(url).await else { return false };
+    let Ok(answer) = get(url).await else { return false };
     let Ok(status) = answer.json::<JobStatus>().await else { return false };
     status.round > round || status.round == round && status.submitted.len() >= count
 }

@@ -14,7 +14,7 @@ use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::Robust;
 
 use crate::endings::training;
-use crate::harness::{Deployment, PATIENCE, name};
+use crate::harness::{Deployment, PATIENCE, get, name};
 
 /// Trains as all do, and sends weights that would ruin any mean.
 struct PoisoningTrainer(CsvTrainer);
@@ -70,7 +70,7 @@ async fn a_lying_party_in_one_of_three_groups_does_not_decide_the_model() -> Res
     ensure!(models.windows(2).all(|pair| pair[0] == pair[1]), "the models differ");
 
     let url = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
+    let frozen: Vec<FrozenRound> = get(url).await?.json().await?;
     for step in frozen.chunks(3) {
         let mut all: Vec<_> = step.iter().flat_map(|round| &round.members).collect();
         all.sort();

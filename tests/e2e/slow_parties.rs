@@ -13,7 +13,8 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
 
-use crate::harness::Deployment;
+use crate::clock::{simulate, spawn_role, take_time};
+use crate::harness::{Deployment, get};
 
 /// A party that waits so many seconds in each of the first rounds.
 struct Trainer {
@@ -29,7 +30,7 @@ impl LocalTraining for Trainer {
         state: &ModelState,
     ) -> Result<Contribution> {
         if let Some(seconds) = self.delays.get(round as usize) {
-            std::thread::sleep(Duration::from_secs(*seconds));
+            take_time(Duration::from_secs(*seconds));
         }
         let (rows, body) = contribution(&job.workload, &job.code, state, &self.data, "", round)?;
         Ok(Contribution { rows, body })
@@ -53,22 +54,28 @@ async fn count_members(grace_seconds: f64, delays: &'static [u64]) -> Result<Vec
     }
     let job = JobSpec { quorum: 3, grace_seconds, ..JobSpec::of_training("slow", 6, spec) };
     let job = services.create(&job).await?;
-    let runs = parties.into_iter().map(async |(party, trainer)| party.run(job, trainer).await);
+    let runs = parties.into_iter().map(async |(party, trainer)| {
+        anyhow::Ok(spawn_role("bank", async move { party.run(job, trainer).await }).await??)
+    });
     let ended = try_join_all(runs).await?;
     assert!(ended.iter().all(|own| own.model.hash() == ended[0].model.hash()));
     let url = format!("{}/v1/jobs/{job}/frozen", services.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(url).await?.json().await?;
+    let frozen: Vec<FrozenRound> = get(url).await?.json().await?;
     Ok(frozen.iter().map(|round| round.members.len()).collect())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_first_rounds_wait_for_parties_that_are_not_yet_known_to_be_slow() -> Result<()> {
-    assert_eq!(count_members(4.0, &[5, 5]).await?[..2], [6, 6]);
-    Ok(())
+#[test]
+fn the_first_rounds_wait_for_parties_that_are_not_yet_known_to_be_slow() -> Result<()> {
+    simulate(async {
+        assert_eq!(count_members(4.0, &[5, 5]).await?[..2], [6, 6]);
+        Ok(())
+    })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_training_waits_for_parties_that_missed_the_round_of_means() -> Result<()> {
-    assert_eq!(count_members(1.0, &[22]).await?[1], 6);
-    Ok(())
+#[test]
+fn a_training_waits_for_parties_that_missed_the_round_of_means() -> Result<()> {
+    simulate(async {
+        assert_eq!(count_members(1.0, &[22]).await?[1], 6);
+        Ok(())
+    })
 }

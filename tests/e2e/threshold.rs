@@ -4,7 +4,8 @@ use anyhow::{Result, bail, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, ThresholdTable};
 use quorate_crypto::merkle::Hash;
 
-use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, name, spec, until};
+use crate::clock::simulate;
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, get, name, spec, until};
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
 const DIM: u64 = 6;
@@ -37,7 +38,7 @@ async fn holders_and_the_authority_open_exact_sums() -> Result<()> {
     let blobs = world.aggregator_blobs().join(job.to_string());
     until(async || !blobs.join("up").exists() && !blobs.join("keys").exists()).await?;
     let sum = format!("{}/v1/jobs/{job}/results/1/leaves", world.aggregator.url());
-    ensure!(reqwest::get(sum).await?.status().is_success());
+    ensure!(get(sum).await?.status().is_success());
     // Nor of the replies that the authority fetched, nor of its secret.
     let kept = world.authority_folder(0);
     ensure!(!kept.join(format!("blobs/{job}/replies")).exists());
@@ -45,35 +46,38 @@ async fn holders_and_the_authority_open_exact_sums() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn another_holder_steps_in_for_one_that_vanished() -> Result<()> {
-    let world = Deployment::one(None).await?;
-    // The job waits for p0 alone only between the answer of p1 and the end of the grace.
-    let job = world.create(&JobSpec { grace_seconds: 10.0, ..elgamal(4, 1, 4, 2) }).await?;
-    let last = TrainingGate::default();
-    let mut running = Vec::new();
-    for party in PARTIES {
-        let last = last.clone();
-        let hold = move |_| {
-            if party == "p3" {
-                last.pass();
-            }
-            Ok(())
-        };
-        running.push(world.sum(party, job, DIM, hold).await?);
-    }
-    // The holders asked first are p0 and p1: p0 has submitted, and is gone when its share is wanted.
-    until(async || submitted(&world, job, 3).await).await?;
-    let gone = running.remove(0);
-    gone.abort();
-    let _ = gone.await;
-    last.open();
-    until(async || world.status(job).await.is_ok_and(|own| own.missing == [name("p0")])).await?;
-    let sums = all_equal(running).await?;
-    check_exact(&sums, 1, DIM, 4)?;
-    ensure!(sums[0].members.iter().any(|member| member.as_str() == "p0"));
-    ensure!(world.count("share.stepping-in").await? >= 1, "nobody stepped in");
-    Ok(())
+#[test]
+fn another_holder_steps_in_for_one_that_vanished() -> Result<()> {
+    simulate(async {
+        let world = Deployment::one(None).await?;
+        // The job waits for p0 alone only between the answer of p1 and the end of the grace.
+        let job = world.create(&elgamal(4, 1, 4, 2)).await?;
+        let last = TrainingGate::default();
+        let mut running = Vec::new();
+        for party in PARTIES {
+            let last = last.clone();
+            let hold = move |_| {
+                if party == "p3" {
+                    last.pass();
+                }
+                Ok(())
+            };
+            running.push(world.sum(party, job, DIM, hold).await?);
+        }
+        // The holders asked first are p0 and p1: p0 has submitted, and is gone when its share is wanted.
+        until(async || submitted(&world, job, 3).await).await?;
+        let gone = running.remove(0);
+        gone.abort();
+        let _ = gone.await;
+        last.open();
+        until(async || world.status(job).await.is_ok_and(|own| own.missing == [name("p0")]))
+            .await?;
+        let sums = all_equal(running).await?;
+        check_exact(&sums, 1, DIM, 4)?;
+        ensure!(sums[0].members.iter().any(|member| member.as_str() == "p0"));
+        ensure!(world.count("share.stepping-in").await? >= 1, "nobody stepped in");
+        Ok(())
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -132,7 +136,7 @@ async fn an_authority_that_was_not_told_its_aggregator_signs_off_no_threshold_jo
 async fn a_dealt_paillier_key_opens_exact_sums_after_a_restart_of_its_dealer() -> Result<()> {
     let mut world = Deployment::one(None).await?;
     let scheme = "paillier-512-insecure".to_owned();
-    let job = world.create(&JobSpec { scheme, ..elgamal(3, 2, 3, 2) }).await?;
+    let job = world.create(&JobSpec { scheme, max_parties: 3, ..elgamal(3, 2, 3, 2) }).await?;
     let gate = TrainingGate::default();
     let mut running = Vec::new();
     for party in &PARTIES[..3] {

@@ -23,7 +23,8 @@ use quorate_protocols::wire::{Name, Signed, decode};
 use quorate_protocols::workload::Purpose;
 
 use crate::harness::{
-    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, logged, name, until, vector,
+    Deployment, HTTP, HttpAnswer, TrainingGate, all_equal, check_exact, get, logged, name, until,
+    vector,
 };
 use crate::hostile::RawParty;
 use crate::threshold::elgamal;
@@ -50,8 +51,8 @@ impl Sender {
     ) -> Result<(RawParty, String, Manifest)> {
         let base = format!("{}/v1/jobs/{job}", world.aggregator.url());
         let package = format!("{base}/package");
-        until(async || reqwest::get(&package).await.is_ok_and(|a| a.status().is_success())).await?;
-        let package: JobPackage = decode(&reqwest::get(&package).await?.bytes().await?)?;
+        until(async || get(&package).await.is_ok_and(|a| a.status().is_success())).await?;
+        let package: JobPackage = decode(&get(&package).await?.bytes().await?)?;
         let party = RawParty::new(id);
         let certificates = vec![party.enrol(&world.authorities[0].url()).await?];
         let join = Join { manifest: job, entry: party.entry.clone(), certificates };
@@ -64,7 +65,7 @@ impl Sender {
     /// Waits for the round.
     async fn open((party, base, manifest): (RawParty, String, Manifest)) -> Result<Self> {
         let view = async || -> Result<PartyView> {
-            Ok(decode(&reqwest::get(format!("{base}/view")).await?.bytes().await?)?)
+            Ok(decode(&get(format!("{base}/view")).await?.bytes().await?)?)
         };
         until(async || view().await.is_ok_and(|view| view.open.is_some())).await?;
         let view = view().await?;
@@ -99,13 +100,13 @@ impl Sender {
         let opening = UploadStart { header: header.to_wire(), leaves: leaf.0.to_vec() }.encode()?;
         let answer = HttpAnswer::post(self.place(), opening).await?;
         ensure!(answer.status == 200, "{}", answer.code());
-        let put = reqwest::Client::new().put(format!("{}/chunks/0", self.place()));
+        let put = HTTP.put(format!("{}/chunks/0", self.place()));
         ensure!(HttpAnswer::of(put.body(reply.to_vec())).await?.status == 204);
         HttpAnswer::post(format!("{}/complete", self.place()), Vec::new()).await
     }
 
     async fn get(&self, what: &str) -> Result<HttpAnswer> {
-        HttpAnswer::of(reqwest::Client::new().get(format!("{}/{what}", self.place()))).await
+        HttpAnswer::of(HTTP.get(format!("{}/{what}", self.place()))).await
     }
 }
 
@@ -167,7 +168,7 @@ impl LyingThresholdAggregator {
     async fn start(world: &Deployment) -> Result<Self> {
         let url = world.authorities[0].url();
         let keys = StoredIdentity::generate(0);
-        let info: AuthorityInfo = reqwest::get(format!("{url}/v1/authority")).await?.json().await?;
+        let info: AuthorityInfo = get(format!("{url}/v1/authority")).await?.json().await?;
         let verify = keys.identity.verify_key();
         let manifest =
             elgamal(3, 3, 3, 2).into_manifest(name("t"), verify, vec![info.key()], [3; 16])?;
@@ -291,7 +292,7 @@ async fn an_authority_opens_one_set_of_a_round_and_fetches_only_where_it_was_tol
     let answer = liar.ask("keys", Message::KeyRequest(request)).await?;
     assert_eq!((answer.code().as_str(), answer.status), ("UNAVAILABLE", 503));
     let bytes = format!("{}/v1/jobs/{manifest}/keys/{label:?}/leaves", liar.url);
-    let bytes = HttpAnswer::of(reqwest::Client::new().get(bytes)).await?;
+    let bytes = HttpAnswer::of(HTTP.get(bytes)).await?;
     assert_eq!(bytes.code(), "UNKNOWN_ROUND");
     // A later call would make another key, under which the round could be opened again.
     let holders = liar.parties[..3].iter().map(|p| p.entry.clone()).collect();

@@ -15,7 +15,8 @@ use quorate_protocols::policy::noise::{add_share, round_scale};
 use quorate_protocols::policy::{Mechanism, Spent, Unit};
 use quorate_protocols::wire::decode;
 
-use crate::harness::{Deployment, TrainingGate, all_equal, name, unlocked, until, vector};
+use crate::clock::simulate;
+use crate::harness::{Deployment, TrainingGate, all_equal, get, name, unlocked, until, vector};
 use crate::threshold::elgamal;
 
 const PARTIES: [&str; 4] = ["p0", "p1", "p2", "p3"];
@@ -66,7 +67,7 @@ fn expected(manifest: &Manifest, sum: &SumResult) -> Result<(Vec<i64>, Vec<i64>)
 
 async fn package(world: &Deployment, job: Hash) -> Result<Manifest> {
     let url = format!("{}/v1/jobs/{job}/package", world.aggregator.url());
-    let answer = reqwest::get(url).await?.error_for_status()?;
+    let answer = get(url).await?.error_for_status()?;
     Ok(decode::<JobPackage>(&answer.bytes().await?)?.manifest)
 }
 
@@ -124,11 +125,11 @@ async fn noise_is_that_of_the_members(mechanism: Mechanism) -> Result<()> {
         assert_ne!(sum.values, exact, "no noise in round {}", sum.round);
     }
     let frozen = format!("{}/v1/jobs/{job}/frozen", world.aggregator.url());
-    let frozen: Vec<FrozenRound> = reqwest::get(frozen).await?.json().await?;
+    let frozen: Vec<FrozenRound> = get(frozen).await?.json().await?;
     assert_eq!(frozen.iter().map(|set| set.round).collect::<Vec<_>>(), [0, 1]);
 
     let url = format!("{}/v1/budget?delta=1e-6", world.authorities[0].url());
-    let at_authority: Vec<Spent> = reqwest::get(url).await?.error_for_status()?.json().await?;
+    let at_authority: Vec<Spent> = get(url).await?.error_for_status()?.json().await?;
     let spent = |all: &[Spent]| -> Vec<(String, u64, f64)> {
         all.iter().map(|spent| (spent.data_set.to_string(), spent.rounds, spent.rho)).collect()
     };
@@ -142,12 +143,12 @@ async fn noise_is_that_of_the_members(mechanism: Mechanism) -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn gaussian_noise_is_that_of_the_members_and_paid_for_once_by_each() -> Result<()> {
-    noise_is_that_of_the_members(Mechanism::Gaussian).await
+#[test]
+fn gaussian_noise_is_that_of_the_members_and_paid_for_once_by_each() -> Result<()> {
+    simulate(noise_is_that_of_the_members(Mechanism::Gaussian))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn laplace_noise_is_that_of_the_members_and_paid_for_once_by_each() -> Result<()> {
-    noise_is_that_of_the_members(Mechanism::Laplace).await
+#[test]
+fn laplace_noise_is_that_of_the_members_and_paid_for_once_by_each() -> Result<()> {
+    simulate(noise_is_that_of_the_members(Mechanism::Laplace))
 }

@@ -18,7 +18,8 @@ use quorate_protocols::round::messages::{
 use quorate_protocols::wire::{Signed, decode};
 use serde_json::{Value, json};
 
-use crate::harness::{Deployment, HttpAnswer, all_equal, check_exact, until};
+use crate::clock::simulate;
+use crate::harness::{Deployment, HttpAnswer, all_equal, check_exact, get, until};
 use crate::hostile::RawParty;
 use crate::threshold::elgamal;
 use crate::threshold_lies::Sender;
@@ -42,7 +43,7 @@ impl Holder {
 
     async fn view(&self) -> Result<PartyView> {
         let url = format!("{}/view?holder={}", self.base, self.party.entry.party);
-        Ok(decode(&reqwest::get(url).await?.error_for_status()?.bytes().await?)?)
+        Ok(decode(&get(url).await?.error_for_status()?.bytes().await?)?)
     }
 
     /// Makes its posts as their steps open, until the key is complete.
@@ -91,7 +92,7 @@ impl Holder {
         for member in ask.freeze.peek()?.members {
             let party = member.peek()?.party;
             let url = format!("{}/submissions/{label:?}/{party}/chunks/0", self.base);
-            sum.add(&reqwest::get(url).await?.error_for_status()?.bytes().await?)?;
+            sum.add(&get(url).await?.error_for_status()?.bytes().await?)?;
         }
         let number = key.holder(&self.party.entry.party).context("no holder")?;
         let secret = Secret::new(self.secret.expose().clone());
@@ -135,62 +136,64 @@ async fn shares(world: &Deployment, job: Hash) -> Result<ThresholdStatus> {
     world.status(job).await?.threshold.context("a threshold job")
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn wrong_and_copied_shares_name_their_holder_and_the_sum_is_still_exact() -> Result<()> {
-    let world = Deployment::one(None).await?;
-    // The first three by name hold the key, two of whom open; only the last two submit.
-    let job = world.create(&elgamal(2, 1, 3, 2)).await?;
-    let mut liar = Holder::join(&world, job, "p0").await?;
-    let mut honest = Holder::join(&world, job, "p1").await?;
-    let real = world.sum("p2", job, DIM, |_| Ok(())).await?;
-    until(async || shares(&world, job).await.is_ok_and(|s| s.key_calls == 1)).await?;
-    let running = vec![real, world.sum("p3", job, DIM, |_| Ok(())).await?];
-    until(async || world.status(job).await.is_ok_and(|s| s.joined.len() == 4)).await?;
-    let (key, _) = tokio::try_join!(liar.make_key(), honest.make_key())?;
+#[test]
+fn wrong_and_copied_shares_name_their_holder_and_the_sum_is_still_exact() -> Result<()> {
+    simulate(async {
+        let world = Deployment::one(None).await?;
+        // The first three by name hold the key, two of whom open; only the last two submit.
+        let job = world.create(&elgamal(2, 1, 3, 2)).await?;
+        let mut liar = Holder::join(&world, job, "p0").await?;
+        let mut honest = Holder::join(&world, job, "p1").await?;
+        let real = world.sum("p2", job, DIM, |_| Ok(())).await?;
+        until(async || shares(&world, job).await.is_ok_and(|s| s.key_calls == 1)).await?;
+        let running = vec![real, world.sum("p3", job, DIM, |_| Ok(())).await?];
+        until(async || world.status(job).await.is_ok_and(|s| s.joined.len() == 4)).await?;
+        let (key, _) = tokio::try_join!(liar.make_key(), honest.make_key())?;
 
-    // p2, a member, is asked first, and p0 beside it.
-    let ask = liar.asked().await?;
-    assert_eq!(shares(&world, job).await?.asked, ["p0", "p2"].map(crate::harness::name));
-    let (own, copied) = (liar.partial(&key, &ask).await?, honest.partial(&key, &ask).await?);
-    let named = json!(["party:p0"]);
-    // Another's share under one's own signature.
-    let answer = liar.send(&ask, &copied, copied.clone()).await?;
-    assert_eq!((answer.code().as_str(), answer.status), ("BAD_SHARE", 422));
-    let problem: Value = serde_json::from_slice(&answer.body)?;
-    assert_eq!(problem["culprits"], named);
-    // Other bytes than those signed could come from anyone: nobody is named.
-    let answer = liar.send(&ask, &own, copied).await?;
-    assert_eq!(answer.code(), "MALFORMED");
-    // Of another length than the job fixes.
-    let answer = liar.send(&ask, &own[1..], own[1..].to_vec()).await?;
-    assert_eq!(answer.code(), "WRONG_LENGTH");
-    // Nothing of these is kept.
-    ensure!(!shares(&world, job).await?.held.contains(&liar.party.entry.party));
+        // p2, a member, is asked first, and p0 beside it.
+        let ask = liar.asked().await?;
+        assert_eq!(shares(&world, job).await?.asked, ["p0", "p2"].map(crate::harness::name));
+        let (own, copied) = (liar.partial(&key, &ask).await?, honest.partial(&key, &ask).await?);
+        let named = json!(["party:p0"]);
+        // Another's share under one's own signature.
+        let answer = liar.send(&ask, &copied, copied.clone()).await?;
+        assert_eq!((answer.code().as_str(), answer.status), ("BAD_SHARE", 422));
+        let problem: Value = serde_json::from_slice(&answer.body)?;
+        assert_eq!(problem["culprits"], named);
+        // Other bytes than those signed could come from anyone: nobody is named.
+        let answer = liar.send(&ask, &own, copied).await?;
+        assert_eq!(answer.code(), "MALFORMED");
+        // Of another length than the job fixes.
+        let answer = liar.send(&ask, &own[1..], own[1..].to_vec()).await?;
+        assert_eq!(answer.code(), "WRONG_LENGTH");
+        // Nothing of these is kept.
+        ensure!(!shares(&world, job).await?.held.contains(&liar.party.entry.party));
 
-    // One's own number with a wrong decryption: it shows when the sum is opened.
-    let mut wrong = own.clone();
-    *wrong.last_mut().context("empty")? ^= 1;
-    assert_eq!(liar.send(&ask, &wrong, wrong.clone()).await?.status, 204);
-    until(async || shares(&world, job).await.is_ok_and(|s| !s.passed_over.is_empty())).await?;
-    assert_eq!(shares(&world, job).await?.passed_over, [crate::harness::name("p0")]);
-    let bad = bodies(&world, "share.bad").await?;
-    assert_eq!(bad.len(), 1, "{bad:?}");
-    ensure!(bad[0]["note"].as_str().is_some_and(|note| note.starts_with("p0: ")), "{bad:?}");
-    let refused = bodies(&world, "refused").await?;
-    let of_shares: Vec<_> = refused.iter().filter(|body| body["code"] == "BAD_SHARE").collect();
-    ensure!(!of_shares.is_empty() && of_shares.iter().all(|body| body["culprits"] == named));
-    // It has no second try.
-    let answer = liar.send(&ask, &own, own.clone()).await?;
-    assert_eq!(answer.code(), "WRONG_STATE");
+        // One's own number with a wrong decryption: it shows when the sum is opened.
+        let mut wrong = own.clone();
+        *wrong.last_mut().context("empty")? ^= 1;
+        assert_eq!(liar.send(&ask, &wrong, wrong.clone()).await?.status, 204);
+        until(async || shares(&world, job).await.is_ok_and(|s| !s.passed_over.is_empty())).await?;
+        assert_eq!(shares(&world, job).await?.passed_over, [crate::harness::name("p0")]);
+        let bad = bodies(&world, "share.bad").await?;
+        assert_eq!(bad.len(), 1, "{bad:?}");
+        ensure!(bad[0]["note"].as_str().is_some_and(|note| note.starts_with("p0: ")), "{bad:?}");
+        let refused = bodies(&world, "refused").await?;
+        let of_shares: Vec<_> = refused.iter().filter(|body| body["code"] == "BAD_SHARE").collect();
+        ensure!(!of_shares.is_empty() && of_shares.iter().all(|body| body["culprits"] == named));
+        // It has no second try.
+        let answer = liar.send(&ask, &own, own.clone()).await?;
+        assert_eq!(answer.code(), "WRONG_STATE");
 
-    // p1 steps in.
-    let ask = honest.asked().await?;
-    let stepping = bodies(&world, "share.stepping-in").await?;
-    assert_eq!(stepping.iter().map(|body| &body["note"]).collect::<Vec<_>>(), ["p1"]);
-    let right = honest.partial(&key, &ask).await?;
-    assert_eq!(honest.send(&ask, &right, right.clone()).await?.status, 204);
-    let sums = all_equal(running).await?;
-    check_exact(&sums, 1, DIM, 2)?;
-    assert_eq!(sums[0].members, ["p2", "p3"].map(crate::harness::name));
-    Ok(())
+        // p1 steps in.
+        let ask = honest.asked().await?;
+        let stepping = bodies(&world, "share.stepping-in").await?;
+        assert_eq!(stepping.iter().map(|body| &body["note"]).collect::<Vec<_>>(), ["p1"]);
+        let right = honest.partial(&key, &ask).await?;
+        assert_eq!(honest.send(&ask, &right, right.clone()).await?.status, 204);
+        let sums = all_equal(running).await?;
+        check_exact(&sums, 1, DIM, 2)?;
+        assert_eq!(sums[0].members, ["p2", "p3"].map(crate::harness::name));
+        Ok(())
+    })
 }

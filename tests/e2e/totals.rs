@@ -22,7 +22,7 @@ use quorate_simulation::sim::lab::bulk;
 
 use crate::endings::{ended, tables, training};
 use crate::harness::{
-    Deployment, TrainingGate, all_equal, check_exact, name, spec, unlocked, vector,
+    Deployment, HTTP, TrainingGate, all_equal, check_exact, get, name, spec, unlocked, vector,
 };
 use crate::sight::altered;
 
@@ -151,7 +151,7 @@ async fn totals_without_tags_cause_one_warning_or_are_refused() -> Result<()> {
 
     // Its untagged rounds stay readable after its removal.
     let url = format!("{}/v1/parties/p2", world.authorities[0].url());
-    reqwest::Client::new().delete(url).send().await?.error_for_status()?;
+    HTTP.delete(url).send().await?.error_for_status()?;
     check_exact(&world.sum("late", mixed, DIM, |_| Ok(())).await?.await??, 2, DIM, 2)?;
     Ok(())
 }
@@ -330,7 +330,7 @@ async fn a_withheld_sum_makes_no_party_take_an_unconfirmed_model() -> Result<()>
 #[tokio::test(flavor = "multi_thread")]
 async fn no_authority_gets_a_secret_under_the_exchange_key_of_another() -> Result<()> {
     let world = Deployment::one(None).await?;
-    let info = reqwest::get(format!("{}/v1/authority", world.authorities[0].url())).await?;
+    let info = get(format!("{}/v1/authority", world.authorities[0].url())).await?;
     let info: quorate_client::api::AuthorityInfo = serde_json::from_slice(&info.bytes().await?)?;
     let victim = AuthorityKey { name: name("victim"), ..info.key() };
     let store = Store::open(&world.config("p0")?.store).await?;

@@ -14,7 +14,8 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use crate::boost::PausedTrainer;
 use crate::endings::{PARTIES, ended, tables, training};
 use crate::harness::{
-    Deployment, HttpAnswer, TrainingGate, all_equal, check_exact, name, spec, unlocked, until,
+    Deployment, HTTP, HttpAnswer, TrainingGate, all_equal, check_exact, get, name, spec, unlocked,
+    until,
 };
 use crate::restart::submitted;
 use crate::sight::{altered, holds};
@@ -120,22 +121,20 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
     let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
-    let get = async |path: &str| {
-        HttpAnswer::of(reqwest::Client::new().get(format!("{url}/{path}"))).await
-    };
+    let ask = async |path: &str| HttpAnswer::of(HTTP.get(format!("{url}/{path}"))).await;
     until(async || submitted(&url, 2, last).await).await?;
-    ensure!(get("model").await?.status == 404, "a running job has a signed model");
+    ensure!(ask("model").await?.status == 404, "a running job has a signed model");
     let away = running.remove(0);
     away.abort();
     let _ = away.await;
     gate.open();
     let computed = ended(running).await?;
     ensure!(computed.0 == Outcome::Done, "{computed:?}");
-    until(async || get("model").await.is_ok_and(|answer| answer.status == 200)).await?;
+    until(async || ask("model").await.is_ok_and(|answer| answer.status == 200)).await?;
 
-    let package = reqwest::get(format!("{url}/package")).await?.bytes().await?;
+    let package = get(format!("{url}/package")).await?.bytes().await?;
     let manifest = decode::<JobPackage>(&package)?.manifest;
-    let mut signed = reqwest::get(format!("{url}/model")).await?.bytes().await?.to_vec();
+    let mut signed = get(format!("{url}/model")).await?.bytes().await?.to_vec();
     assert_eq!(FinalModel::verify(&signed, &manifest)?.1.hash(), computed.2);
     *signed.last_mut().context("no bytes")? ^= 1;
     ensure!(FinalModel::verify(&signed, &manifest).is_err(), "a changed model was accepted");
@@ -148,11 +147,11 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
             world.count("sums.erased").await? == 0,
             "sums were erased before all had read them"
         );
-        get(&format!("view?results={}&holder={party}", last + 1)).await?;
+        ask(&format!("view?results={}&holder={party}", last + 1)).await?;
     }
     ensure!(world.count("sums.erased").await? == 1, "the sums were not erased");
     for round in [0, last] {
-        assert_eq!(get(&format!("results/{round}/chunks/0")).await?.code(), "SUM_ERASED");
+        assert_eq!(ask(&format!("results/{round}/chunks/0")).await?.code(), "SUM_ERASED");
     }
 
     let rejoin = async |world: &Deployment, own: &str, requires: bool| {
@@ -161,7 +160,7 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
         party.require_verified(requires);
         ended(vec![tokio::spawn(async move { party.run(job, trainer).await })]).await
     };
-    let tags = reqwest::get(format!("{url}/model/tags")).await?.bytes().await?;
+    let tags = get(format!("{url}/model/tags")).await?.bytes().await?;
     assert_eq!(tags[..16], tags[16..]);
     let key = |party: &str| format!("{job}/{party}");
     let wrong = Batch::new().put_record("model-tag", &key("p1"), vec![7; 16]);

@@ -18,8 +18,9 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use zeroize::Zeroizing;
 
 use crate::boost::{PausedTrainer, train_in_the_clear};
+use crate::clock::{run_alone, skip};
 use crate::endings::{PARTIES, ended, reverse_rows, tables, train, training};
-use crate::harness::{Deployment, TrainingGate, name, until};
+use crate::harness::{Deployment, PATIENCE, TrainingGate, get, name, until};
 use crate::restart::submitted;
 use crate::sight::{altered, holds};
 
@@ -48,7 +49,7 @@ async fn short_vectors_give_the_trees_of_full_ones() -> Result<()> {
     assert_eq!((outcome, model), (Outcome::Done, train_in_the_clear(&spec, &job, &files)?.hash()));
 
     let url = format!("{}/v1/jobs/{job}/report", world.aggregator.url());
-    let report: Vec<RoundReport> = reqwest::get(url).await?.json().await?;
+    let report: Vec<RoundReport> = get(url).await?.json().await?;
     let round = &report[ROUND as usize];
     let full = 3 * 8 * spec.count_histogram_words(ROUND);
     ensure!(round.bytes_up.max(round.bytes_down) < full * 3 / 4, "{round:?} of {full} bytes");
@@ -185,44 +186,52 @@ async fn a_party_that_restarts_before_its_upload_sends_only_the_same_values() ->
 }
 
 /// An export need not keep the order of its rows.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_rows() -> Result<()>
-{
-    let world = Deployment::one(None).await?;
-    let dir = tempfile::tempdir()?;
-    let (files, mut spec) = (tables(dir.path())?, trees()?);
-    // Many rows share their bins, but not whether they are validation rows.
-    spec.schema.columns.truncate(4);
-    (spec.bins, spec.held_out_permille, spec.pair_bits) = (4, 300, 0);
-    let first = world.create(&job_spec(&BoostSpec { trees: 1, ..spec.clone() })).await?;
-    ended(train(&world, first, &files).await?).await?;
-    let job = world.create(&JobSpec { collect_seconds: 8.0, ..job_spec(&spec) }).await?;
-    let expected = train_in_the_clear(&spec, &job, &files)?.hash();
-    reverse_rows(&files[0])?;
+#[test]
+fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_rows() -> Result<()> {
+    run_alone(async {
+        let world = Deployment::one(None).await?;
+        let dir = tempfile::tempdir()?;
+        let (files, mut spec) = (tables(dir.path())?, trees()?);
+        // Many rows share their bins, but not whether they are validation rows.
+        spec.schema.columns.truncate(4);
+        (spec.bins, spec.held_out_permille, spec.pair_bits) = (4, 300, 0);
+        let first = world.create(&job_spec(&BoostSpec { trees: 1, ..spec.clone() })).await?;
+        ended(train(&world, first, &files).await?).await?;
+        let job = world
+            .create(&JobSpec { collect_seconds: PATIENCE.as_secs_f64(), ..job_spec(&spec) })
+            .await?;
+        let expected = train_in_the_clear(&spec, &job, &files)?.hash();
+        reverse_rows(&files[0])?;
 
-    let start = async |place: usize| {
-        let (party, trainer) =
-            (world.party(PARTIES[place]).await?, WatchedTrainer::new(place, &files, None));
-        let rounds = Arc::clone(&trainer.rounds);
-        anyhow::Ok((tokio::spawn(async move { party.run(job, trainer).await }), rounds))
-    };
-    let (killed, _) = start(0).await?;
-    let (steady, steady_rounds) = start(1).await?;
-    let (late, gate) = (world.party("p2").await?, TrainingGate::default());
-    let (trainer, gates) = (CsvTrainer::new(name("p2"), &files[2]), vec![(ROUND, gate.clone())]);
-    let late = tokio::spawn(async move { late.run(job, PausedTrainer { trainer, gates }).await });
-    let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
-    until(async || submitted(&url, 2, ROUND).await).await?;
-    killed.abort();
-    let _ = killed.await;
-    let (restarted, restarted_rounds) = start(0).await?;
-    until(async || world.status(job).await.is_ok_and(|now| now.round == ROUND && now.attempt > 0))
+        let start = async |place: usize| {
+            let (party, trainer) =
+                (world.party(PARTIES[place]).await?, WatchedTrainer::new(place, &files, None));
+            let rounds = Arc::clone(&trainer.rounds);
+            anyhow::Ok((tokio::spawn(async move { party.run(job, trainer).await }), rounds))
+        };
+        let (killed, _) = start(0).await?;
+        let (steady, steady_rounds) = start(1).await?;
+        let (late, gate) = (world.party("p2").await?, TrainingGate::default());
+        let (trainer, gates) =
+            (CsvTrainer::new(name("p2"), &files[2]), vec![(ROUND, gate.clone())]);
+        let late =
+            tokio::spawn(async move { late.run(job, PausedTrainer { trainer, gates }).await });
+        let url = format!("{}/v1/jobs/{job}", world.aggregator.url());
+        until(async || submitted(&url, 2, ROUND).await).await?;
+        killed.abort();
+        let _ = killed.await;
+        let (restarted, restarted_rounds) = start(0).await?;
+        skip(PATIENCE);
+        until(async || {
+            world.status(job).await.is_ok_and(|now| now.round == ROUND && now.attempt > 0)
+        })
         .await?;
-    gate.open();
-    let (outcome, _, model) = ended(vec![restarted, steady, late]).await?;
-    assert_eq!((outcome, model), (Outcome::Done, expected));
-    for rounds in [restarted_rounds, steady_rounds] {
-        assert_eq!(rounds.lock().unwrap().iter().filter(|round| **round == ROUND).count(), 1);
-    }
-    Ok(())
+        gate.open();
+        let (outcome, _, model) = ended(vec![restarted, steady, late]).await?;
+        assert_eq!((outcome, model), (Outcome::Done, expected));
+        for rounds in [restarted_rounds, steady_rounds] {
+            assert_eq!(rounds.lock().unwrap().iter().filter(|round| **round == ROUND).count(), 1);
+        }
+        Ok(())
+    })
 }

@@ -14,7 +14,7 @@ use quorate_protocols::wire::{Signed, decode};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::harness::{Deployment, HttpAnswer, logged, spec, until};
+use crate::harness::{Deployment, HTTP, HttpAnswer, get, logged, spec, until};
 use crate::hostile::RawParty;
 
 /// Coordinates of the job: ciphertexts of three chunks.
@@ -39,8 +39,8 @@ impl OpenRoundFixture {
         let job = world.create(spec).await?;
         let base = format!("{}/v1/jobs/{job}", world.aggregator.url());
         let package = format!("{base}/package");
-        until(async || reqwest::get(&package).await.is_ok_and(|a| a.status().is_success())).await?;
-        let package: JobPackage = decode(&reqwest::get(&package).await?.bytes().await?)?;
+        until(async || get(&package).await.is_ok_and(|a| a.status().is_success())).await?;
+        let package: JobPackage = decode(&get(&package).await?.bytes().await?)?;
         let manifest = package.manifest;
         let parties: Vec<RawParty> = ["p0", "p1", "p2"].map(RawParty::new).into();
         for party in &parties {
@@ -55,7 +55,7 @@ impl OpenRoundFixture {
                 HttpAnswer::post(format!("{base}/parties"), Message::Join(join).to_wire()).await?;
             ensure!(answer.status == 204, "{}", answer.code());
         }
-        let view = reqwest::get(format!("{base}/view?wait_ms=20000")).await?.bytes().await?;
+        let view = get(format!("{base}/view?wait_ms=20000")).await?.bytes().await?;
         let view: PartyView = decode(&view)?;
         let open = view.open.context("no round is open")?.verify(&manifest.aggregator)?;
         let label = open.fields.label(&manifest);
@@ -83,14 +83,14 @@ impl OpenRoundFixture {
     }
 
     async fn missing(&self, party: usize) -> Result<Vec<(u64, u64)>> {
-        let answer = reqwest::get(format!("{}/missing", self.place(party))).await?;
+        let answer = get(format!("{}/missing", self.place(party))).await?;
         let missing: MissingChunks = answer.error_for_status()?.json().await?;
         Ok(missing.missing)
     }
 
     async fn put(&self, party: usize, index: usize, chunk: &[u8]) -> Result<HttpAnswer> {
         let url = format!("{}/chunks/{index}", self.place(party));
-        HttpAnswer::of(reqwest::Client::new().put(url).body(chunk.to_vec())).await
+        HttpAnswer::of(HTTP.put(url).body(chunk.to_vec())).await
     }
 
     async fn complete(&self, party: usize) -> Result<HttpAnswer> {
@@ -196,8 +196,7 @@ async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing(
         other => bail!("{other:?}"),
     }
     ensure!(logged(&open.world.aggregator.url(), "CHECK_SLOT").await?);
-    let leaves =
-        HttpAnswer::of(reqwest::Client::new().get(format!("{}/results/0/leaves", open.base)));
+    let leaves = HttpAnswer::of(HTTP.get(format!("{}/results/0/leaves", open.base)));
     assert_eq!(leaves.await?.code(), "UNKNOWN_ROUND");
     Ok(())
 }

@@ -26,7 +26,8 @@ use rand_core::{Rng as _, SeedableRng as _};
 use tokio::task::JoinHandle;
 
 use crate::at_rest::list_remains;
-use crate::harness::{Deployment, PATIENCE, name, unlocked, until};
+use crate::clock::{simulate, spawn_role};
+use crate::harness::{Deployment, PATIENCE, get, name, unlocked, until};
 
 const PARTIES: [&str; 3] = ["bank", "bureau", "network"];
 /// Rows that all parties hold, and those of them without a label.
@@ -123,16 +124,11 @@ async fn start_with(
 ) -> Result<VerticalTask> {
     let connected = world.party(PARTIES[party]).await?;
     let table = Table::parse(text.as_bytes())?;
-    Ok(tokio::spawn(async move { connected.run_vertical(job, table).await }))
+    Ok(spawn_role(PARTIES[party], async move { connected.run_vertical(job, table).await }))
 }
 
 async fn create(world: &Deployment, spec: VerticalSpec) -> Result<Hash> {
-    let job = JobSpec {
-        grace_seconds: 60.0,
-        collect_seconds: 60.0,
-        ..JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))
-    };
-    world.create(&job).await
+    world.create(&JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))).await
 }
 
 /// What the label holder scored is the sum over all parties' final weights, to the bit, and ranks the rows
@@ -274,7 +270,7 @@ async fn label_noise_is_charged_and_a_later_job_past_the_budget_is_refused() -> 
     }
     end(running).await?;
     let url = format!("{}/v1/budget?delta=1e-6", world.authorities[0].url());
-    let spent: Vec<Spent> = reqwest::get(url).await?.error_for_status()?.json().await?;
+    let spent: Vec<Spent> = get(url).await?.error_for_status()?.json().await?;
     assert_eq!(spent.len(), 1, "{spent:?}");
     assert_eq!((spent[0].data_set.as_str(), spent[0].rounds), ("labels.bank", 1));
     assert!((spent[0].zcdp - cost(1)).abs() < 1e-6, "{}", spent[0].zcdp);
@@ -320,47 +316,53 @@ async fn raised_minima_bind_a_running_vertical_job() -> Result<()> {
 
 /// Rows that nobody else has, a file without a column of the job, parties that never come: the job ends, and
 /// says why.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_vertical_job_that_cannot_go_on_ends_with_its_reason() -> Result<()> {
-    let world = Deployment::start().await?;
-    let spec = spec(2, LabelPrivacy::Visible);
-    let job = create(&world, spec.clone()).await?;
-    let mut running = vec![start(&world, job, 0).await?, start(&world, job, 1).await?];
-    // One party writes other identifiers.
-    let other = text(2)?.replace("\nc", "\nx");
-    running.push(start_with(&world, job, 2, &other).await?);
-    let (code, detail) = failure(&world, job).await?;
-    assert_eq!(code, "NOTHING_COMMON");
-    ensure!(detail.contains("no row is common to all parties: bank, bureau, network"), "{detail}");
-    for task in running {
-        assert!(matches!(task.await?, Err(PartyError::Ended(_))));
-    }
+#[test]
+fn a_vertical_job_that_cannot_go_on_ends_with_its_reason() -> Result<()> {
+    simulate(async {
+        let world = Deployment::start().await?;
+        let spec = spec(2, LabelPrivacy::Visible);
+        let job = create(&world, spec.clone()).await?;
+        let mut running = vec![start(&world, job, 0).await?, start(&world, job, 1).await?];
+        // One party writes other identifiers.
+        let other = text(2)?.replace("\nc", "\nx");
+        running.push(start_with(&world, job, 2, &other).await?);
+        let (code, detail) = failure(&world, job).await?;
+        assert_eq!(code, "NOTHING_COMMON");
+        ensure!(
+            detail.contains("no row is common to all parties: bank, bureau, network"),
+            "{detail}"
+        );
+        for task in running {
+            assert!(matches!(task.await?, Err(PartyError::Ended(_))));
+        }
 
-    let job = create(&world, spec.clone()).await?;
-    let others = [start(&world, job, 0).await?, start(&world, job, 1).await?];
-    let unfit = text(2)?.replace("paid", "payed");
-    let unfit = start_with(&world, job, 2, &unfit).await?;
-    assert!(matches!(unfit.await?, Err(PartyError::Training(_))));
-    let (code, detail) = failure(&world, job).await?;
-    assert_eq!(code, "PARTY_LEFT");
-    ensure!(detail.contains("network left: it takes no part"), "{detail}");
-    let left = world.status(job).await?.left;
-    assert_eq!(left.iter().map(|left| left.party.as_str()).collect::<Vec<_>>(), ["network"]);
-    for task in others {
-        let _ = tokio::time::timeout(PATIENCE, task).await??;
-    }
+        let job = create(&world, spec.clone()).await?;
+        let others = [start(&world, job, 0).await?, start(&world, job, 1).await?];
+        let unfit = text(2)?.replace("paid", "payed");
+        let unfit = start_with(&world, job, 2, &unfit).await?;
+        assert!(matches!(unfit.await?, Err(PartyError::Training(_))));
+        let (code, detail) = failure(&world, job).await?;
+        assert_eq!(code, "PARTY_LEFT");
+        ensure!(detail.contains("network left: it takes no part"), "{detail}");
+        let left = world.status(job).await?.left;
+        assert_eq!(left.iter().map(|left| left.party.as_str()).collect::<Vec<_>>(), ["network"]);
+        for task in others {
+            let _ = tokio::time::timeout(PATIENCE, task).await??;
+        }
 
-    let lonely = JobSpec {
-        collect_seconds: 4.0,
-        max_attempts: 2,
-        ..JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))
-    };
-    let job = world.create(&lonely).await?;
-    let lone = start(&world, job, 0).await?;
-    let (code, detail) = failure(&world, job).await?;
-    assert_eq!(code, "BELOW_FLOOR");
-    let says = "for bureau, network; here: bank; the job needs its label holder bank and 2 others";
-    ensure!(detail.contains(says), "{detail}");
-    assert!(matches!(lone.await?, Err(PartyError::Ended(_))));
-    Ok(())
+        let lonely = JobSpec {
+            collect_seconds: 4.0,
+            max_attempts: 2,
+            ..JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))
+        };
+        let job = world.create(&lonely).await?;
+        let lone = start(&world, job, 0).await?;
+        let (code, detail) = failure(&world, job).await?;
+        assert_eq!(code, "BELOW_FLOOR");
+        let says =
+            "for bureau, network; here: bank; the job needs its label holder bank and 2 others";
+        ensure!(detail.contains(says), "{detail}");
+        assert!(matches!(lone.await?, Err(PartyError::Ended(_))));
+        Ok(())
+    })
 }

@@ -17,6 +17,7 @@ use quorate_simulation::vertical::trees::TreePlan;
 use tokio::task::JoinHandle;
 
 use crate::at_rest::list_remains;
+use crate::clock::run_alone;
 use crate::harness::{Deployment, PATIENCE, name, unlocked, until};
 
 const ROWS: u32 = 500;
@@ -48,7 +49,7 @@ fn table(plan: &TreePlan, party: usize, first: usize) -> Result<Table> {
 async fn create(world: &Deployment, plan: &TreePlan) -> Result<Hash> {
     let parties = u32::try_from(plan.columns.len())?;
     let job = JobSpec::of_workload("trees", parties, Workload::Vertical(plan.spec()));
-    world.create(&JobSpec { grace_seconds: 60.0, collect_seconds: 60.0, ..job }).await
+    world.create(&job).await
 }
 
 type TreeTask = JoinHandle<Result<VerticalTreesFinished, PartyError>>;
@@ -82,60 +83,66 @@ fn by_row(holder: &VerticalTreesFinished, first: usize) -> Vec<(usize, f64)> {
     scores
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<()> {
-    let (mut world, plan) = (Deployment::start().await?, plan(3));
-    let job = create(&world, &plan).await?;
-    let mut running = Vec::new();
-    for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
-    }
-    for (opened, victim) in [(2, 1), (4, 0)] {
-        until(async || world.status(job).await.is_ok_and(|status| status.opened >= opened)).await?;
-        let task = running.remove(victim);
-        task.abort();
-        let _ = task.await;
-        if victim == 0 {
-            world.aggregator.restart().await?;
-        } else {
-            world.authorities[1].restart().await?;
+#[test]
+fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<()> {
+    run_alone(async {
+        let (mut world, plan) = (Deployment::start().await?, plan(3));
+        let job = create(&world, &plan).await?;
+        let mut running = Vec::new();
+        for party in 0..3 {
+            running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
         }
-        running.insert(victim, start(&world, job, (victim, table(&plan, victim, 0)?), true).await?);
-    }
-    let ended = end(running).await?;
-    assert_eq!(ended.iter().map(|own| own.part.trees.len()).collect::<Vec<_>>(), [4, 4, 4]);
-    let scores = by_row(&ended[0], 0);
-    let (values, truth): (Vec<f64>, Vec<bool>) =
-        scores.iter().map(|(row, score)| (*score, plan.classes[*row] == 1)).unzip();
-    assert!(scores.len() == 100 && auc(&values, &truth) > 0.88, "AUC {}", auc(&values, &truth));
-    // The other parties' Shapley values add up to the score that the label holder has opened. Each party rounds by up to 1/512.
-    let reasons =
-        [ended[1].reasons(&table(&plan, 1, 0)?)?, ended[2].reasons(&table(&plan, 2, 0)?)?];
-    for (place, opened) in ended[0].others.iter().enumerate() {
-        let sum: f64 = reasons.iter().flat_map(|own| &own.rows[place]).sum();
-        assert!((sum - opened).abs() < 1.0 / 256.0 + 1e-6, "{sum}, {opened}");
-    }
+        for (opened, victim) in [(2, 1), (4, 0)] {
+            until(async || world.status(job).await.is_ok_and(|status| status.opened >= opened))
+                .await?;
+            let task = running.remove(victim);
+            task.abort();
+            let _ = task.await;
+            if victim == 0 {
+                world.aggregator.restart().await?;
+            } else {
+                world.authorities[1].restart().await?;
+            }
+            running.insert(
+                victim,
+                start(&world, job, (victim, table(&plan, victim, 0)?), true).await?,
+            );
+        }
+        let ended = end(running).await?;
+        assert_eq!(ended.iter().map(|own| own.part.trees.len()).collect::<Vec<_>>(), [4, 4, 4]);
+        let scores = by_row(&ended[0], 0);
+        let (values, truth): (Vec<f64>, Vec<bool>) =
+            scores.iter().map(|(row, score)| (*score, plan.classes[*row] == 1)).unzip();
+        assert!(scores.len() == 100 && auc(&values, &truth) > 0.88, "AUC {}", auc(&values, &truth));
+        // The other parties' Shapley values add up to the score that the label holder has opened. Each party rounds by up to 1/512.
+        let reasons =
+            [ended[1].reasons(&table(&plan, 1, 0)?)?, ended[2].reasons(&table(&plan, 2, 0)?)?];
+        for (place, opened) in ended[0].others.iter().enumerate() {
+            let sum: f64 = reasons.iter().flat_map(|own| &own.rows[place]).sum();
+            assert!((sum - opened).abs() < 1.0 / 256.0 + 1e-6, "{sum}, {opened}");
+        }
 
-    // A later job needs the trees, but no row of the training.
-    for party in ["party-0", "party-1", "party-2"] {
-        world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
-        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
-    }
-    let later = TreePlan {
-        trees: VerticalTrees { trees_of: Some(job.into()), ..plan.trees },
-        ..plan.clone()
-    };
-    let job = create(&world, &later).await?;
-    let mut running = Vec::new();
-    for party in 0..3 {
-        running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), true).await?);
-    }
-    let holder = end(running).await?.remove(0);
-    assert_eq!(by_row(&holder, LABELLED), scores);
-    // The result alone suffices for the model file, so no request follows the last model.
-    assert_eq!(holder.part.document(&holder.manifest)?["job"], Hex32::from(job).to_string());
-    assert_eq!(world.status(job).await?.opened, 1);
-    Ok(())
+        // A later job needs the trees, but no row of the training.
+        for party in ["party-0", "party-1", "party-2"] {
+            world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
+            assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+        }
+        let later = TreePlan {
+            trees: VerticalTrees { trees_of: Some(job.into()), ..plan.trees },
+            ..plan.clone()
+        };
+        let job = create(&world, &later).await?;
+        let mut running = Vec::new();
+        for party in 0..3 {
+            running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), true).await?);
+        }
+        let holder = end(running).await?.remove(0);
+        assert_eq!(by_row(&holder, LABELLED), scores);
+        // The result alone suffices for the model file, so no request follows the last model.
+        assert_eq!(holder.part.document(&holder.manifest)?["job"], Hex32::from(job).to_string());
+        assert_eq!(world.status(job).await?.opened, 1);
+        Ok(())
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -261,31 +268,33 @@ async fn a_job_of_two_parties_needs_the_consent_of_the_party_without_labels() ->
 }
 
 /// Each party has one column, so its score gives that column away.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_party_sends_no_revealing_scores_without_consent() -> Result<()> {
-    let (world, plan) = (Deployment::one(None).await?, plan(3));
-    let run = async |plan: &TreePlan, first: usize, agrees: bool| {
-        let (job, mut running) = (create(&world, plan).await?, Vec::new());
-        for party in 0..3 {
-            let own = (party, table(plan, party, first)?);
-            running.push(start(&world, job, own, party == 1 || agrees).await?);
-        }
-        anyhow::Ok((job, running))
-    };
-    let expect_stop = async |mut running: Vec<TreeTask>| {
-        let stopped = tokio::time::timeout(PATIENCE, running.remove(2)).await??;
-        let Err(PartyError::Refused(rejection)) = stopped else { panic!("the party goes on") };
-        assert_eq!(rejection.code, Code::PartyLeft);
-        assert!(rejection.detail.contains("your score explains"), "{rejection}");
-        for task in running {
-            let ended = tokio::time::timeout(PATIENCE, task).await??;
-            assert!(!ended.is_ok_and(|ended| ended.outcome == Outcome::Done));
-        }
-        anyhow::Ok(())
-    };
-    expect_stop(run(&plan, 0, false).await?.1).await?;
-    let (job, running) = run(&plan, 0, true).await?;
-    end(running).await?;
-    let trees = VerticalTrees { trees_of: Some(job.into()), ..plan.trees };
-    expect_stop(run(&TreePlan { trees, ..plan.clone() }, LABELLED, false).await?.1).await
+#[test]
+fn a_party_sends_no_revealing_scores_without_consent() -> Result<()> {
+    run_alone(async {
+        let (world, plan) = (Deployment::one(None).await?, plan(3));
+        let run = async |plan: &TreePlan, first: usize, agrees: bool| {
+            let (job, mut running) = (create(&world, plan).await?, Vec::new());
+            for party in 0..3 {
+                let own = (party, table(plan, party, first)?);
+                running.push(start(&world, job, own, party == 1 || agrees).await?);
+            }
+            anyhow::Ok((job, running))
+        };
+        let expect_stop = async |mut running: Vec<TreeTask>| {
+            let stopped = tokio::time::timeout(PATIENCE, running.remove(2)).await??;
+            let Err(PartyError::Refused(rejection)) = stopped else { panic!("the party goes on") };
+            assert_eq!(rejection.code, Code::PartyLeft);
+            assert!(rejection.detail.contains("your score explains"), "{rejection}");
+            for task in running {
+                let ended = tokio::time::timeout(PATIENCE, task).await??;
+                assert!(!ended.is_ok_and(|ended| ended.outcome == Outcome::Done));
+            }
+            anyhow::Ok(())
+        };
+        expect_stop(run(&plan, 0, false).await?.1).await?;
+        let (job, running) = run(&plan, 0, true).await?;
+        end(running).await?;
+        let trees = VerticalTrees { trees_of: Some(job.into()), ..plan.trees };
+        expect_stop(run(&TreePlan { trees, ..plan.clone() }, LABELLED, false).await?.1).await
+    })
 }

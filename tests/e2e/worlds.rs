@@ -270,18 +270,29 @@ async fn run(world: &Deployment, file: &str, spec: &JobSpec, odd: &str) -> Resul
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_sees_in_which_of_two_worlds_a_party_lives() -> Result<()> {
+    compare_worlds(1).await
+}
+
+mod long {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn nobody_sees_in_which_of_two_worlds_a_party_lives() -> anyhow::Result<()> {
+        super::compare_worlds(3).await
+    }
+}
+
+async fn compare_worlds(odd_tables: usize) -> Result<()> {
     for (number, (file, spec)) in examples()?.into_iter().enumerate() {
         let world = match spec.scheme.as_str() {
             "elgamal" => Deployment::one(None).await?,
             _ => Deployment::start().await?,
         };
         let usual = run(&world, &file, &spec, ODD[0]).await.with_context(|| file.clone())?;
-        // Each example meets three of the odd tables, and each of those several examples.
+        // Each example meets up to three of the odd tables, and each of those several examples.
         let odd_ones: Vec<&str> = match spec.sum.is_some() || spec.average.is_some() {
             true => vec!["huge", "other units"],
             false => ODD[1..].iter().copied().cycle().skip(number * 3).take(3).collect(),
         };
-        for odd in odd_ones {
+        for odd in odd_ones.into_iter().take(odd_tables) {
             let other = run(&world, &file, &spec, odd).await;
             let other = other.with_context(|| format!("{file}, {odd}"))?;
             ensure!(other == usual, "{file}, {odd}:\n{other:#?}\ninstead of\n{usual:#?}");

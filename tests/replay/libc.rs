@@ -2,6 +2,7 @@
 //! `SystemTime`, `Instant`, keys and the order of every `HashMap` follow from them.
 
 use std::cell::Cell;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use quorate_client::ports::world;
 
@@ -9,8 +10,13 @@ thread_local! {
     static RANDOM: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
-/// Lets all random numbers of this thread follow from a seed.
+/// How far the time of day is ahead outside a world.
+pub(crate) static SKIPPED_SECONDS: AtomicI64 = AtomicI64::new(0);
+
+/// Prepares this thread for a world, and lets all its random numbers follow from a seed.
 pub(crate) fn seed(seed: u64) {
+    // The metrics of the services measure their clock at the start, which takes for ever if it stands still.
+    let _ = quanta::Clock::new();
     RANDOM.set(Some(seed.wrapping_mul(0x2545_F491_4F6C_DD1D) ^ 0x5DEE_CE66));
 }
 
@@ -46,8 +52,16 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::time
             unsafe { time.write(now) };
             0
         }
-        #[expect(clippy::cast_possible_truncation, reason = "0 or -1")]
-        // SAFETY: the caller's arguments, as they are.
-        None => unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) as i32 },
+        None => {
+            // SAFETY: the caller's arguments, as they are.
+            if unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } != 0 {
+                return -1;
+            }
+            if clock == libc::CLOCK_REALTIME {
+                // SAFETY: the kernel has just written the time there.
+                unsafe { (*time).tv_sec += SKIPPED_SECONDS.load(Ordering::SeqCst) };
+            }
+            0
+        }
     }
 }

@@ -33,8 +33,6 @@ type PartySums = Vec<(String, Result<Vec<SumResult>, String>)>;
 
 /// Runs a world, and returns its log and whether it has gone well.
 pub(crate) fn run(plan: WorldPlan, kind: WorldKind) -> (String, Result<()>) {
-    // The metrics of the services measure their clock at the start, which takes for ever if it stands still.
-    let _ = quanta::Clock::new();
     let seed = plan.seed;
     libc::seed(seed);
     let ran = || {

@@ -68,7 +68,7 @@ def test_a_sum_matches_labels_and_rejects_other_labels(q):
 
 
 def test_sorting_does_not_hide_a_repeated_vector(q):
-    spec = quorate.Sum(dim=2, max_abs=100, parties=3, round_timeout_seconds=5)
+    spec = quorate.Sum(dim=2, max_abs=100, parties=3)
     first, second = q.create(spec), q.create(replace(spec, match_names=False))
     values = [pd.Series({"z": 41 + index, "a": 17}) for index in range(3)]
     q.run(lambda party: party.open(first).sum(values[party.index]))

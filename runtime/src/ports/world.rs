@@ -75,6 +75,7 @@ struct WorldState {
     /// Blobs by the folder of their store.
     blobs: BTreeMap<PathBuf, Arc<dyn ObjectStore>>,
     crashed: Vec<ProcessId>,
+    computation_delay: Option<BoxFuture<'static, ()>>,
     log: String,
 }
 
@@ -167,6 +168,7 @@ pub fn begin(plan: WorldPlan) {
         services: BTreeMap::new(),
         blobs: BTreeMap::new(),
         crashed: Vec::new(),
+        computation_delay: None,
         log: String::new(),
     }));
     add_process("test");
@@ -276,8 +278,21 @@ pub(super) fn compute<T: Send + 'static>(
         while with(|world| world.plan.computations_read && !world.is_store_free()) == Some(true) {
             sleep(Duration::from_millis(1)).await;
         }
-        work()
+        let result = work();
+        if let Some(delay) = with(|world| world.computation_delay.take()).flatten() {
+            delay.await;
+        }
+        result
     })
+}
+
+/// Holds back the result of the calling computation until `delay` ends. Blocking would stop the world.
+///
+/// # Panics
+/// Outside a world.
+#[doc(hidden)]
+pub fn delay_computation(delay: BoxFuture<'static, ()>) {
+    with(|world| world.computation_delay = Some(delay)).expect("a simulated world");
 }
 
 /// Returns the time since 1970 by the clock of this thread's world, if it has one. Tests give it to libc's callers.

@@ -1,12 +1,12 @@
 //! Services, parties and jobs as their users run them: one process each, on free ports of loopback.
 
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use quorate_tests::testbed::{ChildProcess, PATIENCE, Testbed, isolated_command, text, wait_until};
+use quorate_tests::testbed::{
+    ChildProcess, PATIENCE, Testbed, fetch, isolated_command, text, wait_until,
+};
 use serde_json::Value;
 
 mod audit;
@@ -60,17 +60,6 @@ fn quorate() -> Command {
     isolated_command(PROGRAM)
 }
 
-/// Sends a request to a service on loopback, and returns the body of the answer.
-fn fetch(base: &str, method: &str, path: &str, body: &str) -> std::io::Result<String> {
-    let mut stream = TcpStream::connect(base.trim_start_matches("http://"))?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    let headers = format!("host: localhost\r\ncontent-length: {}", body.len());
-    write!(stream, "{method} {path} HTTP/1.0\r\n{headers}\r\n\r\n{body}")?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    Ok(answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
-}
-
 /// A testbed with the authority `auth-1` and the aggregator `agg`.
 struct ProcessDeployment {
     testbed: Testbed,
@@ -107,12 +96,7 @@ impl ProcessDeployment {
         let authority = testbed.authority("auth-1").args(authority).serve();
         let aggregator = testbed.aggregator("agg", &[&authority]).args(aggregator).serve();
         testbed.aggregator_url = Some(aggregator.clone());
-        let world = Self { testbed, aggregator, authority };
-        world.until(|| {
-            let listed = world.job(&["list"]);
-            listed.status.success() || text(&listed.stderr).contains("access is limited to")
-        });
-        world
+        Self { testbed, aggregator, authority }
     }
 
     fn until(&self, is_done: impl FnMut() -> bool) {
@@ -133,25 +117,19 @@ impl ProcessDeployment {
         command.args(["job", "--aggregator", &self.aggregator]).args(arguments).output().unwrap()
     }
 
-    /// A job that sums three values of `quorum` parties or more, in each of `rounds` rounds.
+    /// A job that sums three values of `quorum` parties, in each of `rounds` rounds.
     fn create(&self, title: &str, quorum: u32, rounds: u32) -> String {
         self.create_sum(title, quorum, &format!("rounds = {rounds}\nmax_abs = 1000\n"))
     }
 
-    /// A job that sums three values of `quorum` parties or more, with these settings of the sum and tables after it.
+    /// A job that sums three values of `quorum` parties, with these settings of the sum and tables after it.
     fn create_sum(&self, title: &str, quorum: u32, settings: &str) -> String {
         let job = format!(
-            "title = \"{title}\"\nmax_parties = 5\nquorum = {quorum}\ngrace_seconds = 0.2\n\
+            "title = \"{title}\"\nmax_parties = {quorum}\nquorum = {quorum}\n\
              [sum]\ndim = 3\n{settings}"
         );
-        let file = self.write("job.toml", &job);
-        let mut id = String::new();
-        // The aggregator may not have met its authority yet.
-        self.until(|| {
-            let done = self.job(&["create", file.to_str().unwrap()]);
-            id = text(&done.stdout);
-            done.status.success()
-        });
+        self.write("job.toml", &job);
+        let id = self.run("job create job.toml");
         assert_eq!(id.len(), 65, "the id alone: {id:?}");
         id.trim().to_owned()
     }
@@ -249,13 +227,8 @@ fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
     let data = world.write("d.csv", "1,2,3\n");
     let weak = "title = \"weak\"\nmax_parties = 5\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n\
                 [privacy]\ndata_set = \"d\"\nepsilon = 1000.0\nclip = 10.0\nnoise_multiplier = 0.5\n";
-    let file = world.write("weak.toml", weak);
-    let mut job = String::new();
-    world.until(|| {
-        let done = world.job(&["create", file.to_str().unwrap()]);
-        job = text(&done.stdout).trim().to_owned();
-        done.status.success()
-    });
+    world.write("weak.toml", weak);
+    let job = world.run("job create weak.toml").trim().to_owned();
     let careful = ["--job", &job, "--require-privacy"];
     assert!(!world.spawn("p", &data, &careful).ends());
     assert!(world.said("p", "accept more with `--max-epsilon`"));

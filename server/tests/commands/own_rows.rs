@@ -20,13 +20,7 @@ fn make_table(bank: usize, is_poisoned: bool) -> String {
 /// Runs a job of three banks, and returns its id.
 fn run_job(world: &ProcessDeployment, settings: &str) -> String {
     let create = format!("job create {settings} --parties 3");
-    let mut job = String::new();
-    // The aggregator may not have met its authority yet.
-    world.until(|| {
-        let done = world.attempt(&create);
-        job = String::from_utf8_lossy(&done.stdout).trim().to_owned();
-        done.status.success()
-    });
+    let job = world.run(&create).trim().to_owned();
     let start = |bank| {
         world.spawn(&format!("bank-{bank}"), &world.path(&format!("{bank}.csv")), &["--job", &job])
     };

@@ -28,7 +28,6 @@ fn start(front: impl FnOnce(&str) -> String) -> (ProcessDeployment, String) {
 }
 
 fn prepare(world: &ProcessDeployment) {
-    world.until(|| read_about(&world.aggregator, "aggregator")["authorities"].is_array());
     world.write("s.toml", SCHEMA);
     for (name, general) in [("old", ""), ("new", "format = 2"), ("sealed", "sealed = true")] {
         let head = format!("title = \"t\"\nmax_parties = 3\n{general}");

@@ -41,8 +41,9 @@ fn a_signal_is_a_clean_stop_only_for_a_party_that_keeps_running() {
 fn a_party_fails_if_the_result_lacks_its_rows() {
     let world = ProcessDeployment::start();
     let noise = "[privacy]\ndata_set = 'd'\nepsilon = 8.0\nclip = 10.0\nnoise_multiplier = 2.0";
-    // Both others must join within the grace, or the round waits for the stopped party.
-    let keys = "title = 'one'\nmax_parties = 3\nquorum = 2\ngrace_seconds = 5";
+    // Attempts repeat until both others have submitted, so no deadline changes the sum.
+    let keys = "title = 'one'\nmax_parties = 3\nquorum = 2\ngrace_seconds = 1\ncollect_seconds = 10\n\
+                max_attempts = 1000";
     world.write("job.toml", &format!("{keys}\n[sum]\ndim = 3\nmax_abs = 1000\n{noise}"));
     let job = world.run("job create job.toml").trim().to_owned();
     let data = world.write("d.csv", "1,2,3\n");

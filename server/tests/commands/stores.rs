@@ -94,7 +94,6 @@ fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
     let mut world = ProcessDeployment::start();
     let file = "title = 't'\nmax_parties = 2\nquorum = 2\ncollect_seconds = 10\n[sum]\ndim = 2\nmax_abs = 9999\nrounds = 5000\n";
     world.write("job.toml", file);
-    world.until(|| world.attempt("job create job.toml").status.success());
     let job = world.run("job create job.toml").trim().to_owned();
     let data = world.write("d.csv", &(0..5000).map(|row| format!("{row},1\n")).collect::<String>());
     let _parties = ["a", "b"].map(|name| world.spawn(name, &data, &["--job", &job]));

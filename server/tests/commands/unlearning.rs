@@ -2,16 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{ChildProcess, ProcessDeployment, text};
+use super::{ChildProcess, ProcessDeployment};
 
 /// Creates a job, runs it with the first `banks` banks, and returns its id.
 fn run_job(world: &ProcessDeployment, arguments: &str, banks: usize) -> String {
-    let mut job = String::new();
-    world.until(|| {
-        let output = world.attempt(&format!("job create {arguments}"));
-        job = text(&output.stdout).trim().to_owned();
-        output.status.success()
-    });
+    let job = world.run(&format!("job create {arguments}")).trim().to_owned();
     let start = |bank: usize| {
         let data = world.path(&format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])

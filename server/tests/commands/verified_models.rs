@@ -6,12 +6,7 @@ use super::{ChildProcess, ProcessDeployment, text};
 
 /// Trains a model with the three banks from `first` on, and returns the model's file.
 fn train(world: &ProcessDeployment, settings: &str, first: usize) -> Value {
-    let mut job = String::new();
-    world.until(|| {
-        let output = world.attempt(&format!("job create --parties 3 {settings}"));
-        job = text(&output.stdout).trim().to_owned();
-        output.status.success()
-    });
+    let job = world.run(&format!("job create --parties 3 {settings}")).trim().to_owned();
     let start = |bank: usize| {
         let data = world.path(&format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])

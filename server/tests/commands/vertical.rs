@@ -11,7 +11,6 @@ const JOB: &str = r#"
 title = "three tables"
 max_parties = 3
 quorum = 2
-grace_seconds = 1
 [vertical]
 holder = "lender"
 target = "late"
