@@ -482,13 +482,12 @@ mod tests {
         scheme.info().name == "ddh-mcfe"
     }
 
-    #[test]
-    fn sums_are_exact() {
+    fn check_sums(sizes: &[(u32, u32)]) {
         for scheme in functional() {
             let dims: &[u64] = if costly(scheme) { &[1, 7] } else { &[1, 2047, 2048, 2049] };
             for ring in RINGS {
                 for suite in SUITES {
-                    for (parties, authorities) in [(2, 4), (10, 2), (64, 1)] {
+                    for &(parties, authorities) in sizes {
                         for &dim in dims {
                             let shape =
                                 SumShape { ring, dim, parties, authorities, bits: ring.bits() };
@@ -498,6 +497,11 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn sums_are_exact() {
+        check_sums(&[(2, 4), (10, 2)]);
     }
 
     #[test]
@@ -526,6 +530,15 @@ mod tests {
             for other in &schemes::all()[..i] {
                 assert!(other.info().id != info.id && other.info().name != info.name);
             }
+        }
+    }
+
+    mod long {
+        use super::*;
+
+        #[test]
+        fn sums_are_exact() {
+            check_sums(&[(64, 1)]);
         }
     }
 }

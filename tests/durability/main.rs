@@ -138,8 +138,8 @@ fn what_leaves_by_a_socket_is_in_order_with_writes() {
     assert_eq!(tree(&into)["f"].as_deref(), Some(&b"x"[..]));
 }
 
-#[test]
-fn no_cut_loses_what_was_acknowledged() {
+/// Tries one in `step` of the cuts.
+fn cut_power(step: usize) {
     let bench = WatchedStore::new();
     // Killed with the power on, so that a later process sees, and builds on, unsynced writes.
     bench.run(80, Some(511));
@@ -157,7 +157,7 @@ fn no_cut_loses_what_was_acknowledged() {
     let mut cuts = journal.after_acks();
     assert!(cuts.len() >= 80);
     cuts.extend((0..240).map(|_| draw(journal.len() + 1)));
-    for (seed, cut) in (0..).zip(cuts) {
+    for (seed, cut) in (0..).zip(cuts).step_by(step) {
         for unsynced in [Unsynced::Lost, Unsynced::Random(seed)] {
             if let Err(error) = bench.check(&journal, honest(cut, unsynced)) {
                 panic!("cut {cut} of {}, {unsynced:?}: {error}", journal.len());
@@ -182,13 +182,17 @@ fn no_cut_loses_what_was_acknowledged() {
 }
 
 #[test]
-fn a_kill_before_a_sync_and_then_a_loss_of_power() {
+fn no_cut_loses_what_was_acknowledged() {
+    cut_power(8);
+}
+
+fn kill_and_cut_power(kills: u32) {
     let mut bench = WatchedStore::new();
     bench.run(25, None);
     let path = bench.path(".journal");
     let syncs = WriteJournal::read(&path).before_syncs();
     let mut rng = ChaCha8Rng::seed_from_u64(5);
-    for _ in 0..40 {
+    for _ in 0..kills {
         let cut = syncs[usize::try_from(rng.next_u64() % syncs.len() as u64).unwrap()];
         // The next process sees everything the killed one wrote, tells what it found and goes on.
         bench.generation += 1;
@@ -202,6 +206,11 @@ fn a_kill_before_a_sync_and_then_a_loss_of_power() {
             }
         }
     }
+}
+
+#[test]
+fn a_kill_before_a_sync_and_then_a_loss_of_power() {
+    kill_and_cut_power(5);
 }
 
 #[test]
@@ -220,4 +229,18 @@ fn generations_of_losses_build_on_each_other() {
         bench.restart_from(&journal, loss, reached);
     }
     assert!(reached > 20, "only {reached} steps survived");
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn no_cut_loses_what_was_acknowledged() {
+        cut_power(1);
+    }
+
+    #[test]
+    fn a_kill_before_a_sync_and_then_a_loss_of_power() {
+        kill_and_cut_power(40);
+    }
 }

@@ -169,7 +169,7 @@ fn look_at<T: Send>(
 
 fn seeds(usual: u64) -> u64 {
     let asked = std::env::var("QUORATE_SIM_SEEDS").ok().and_then(|seeds| seeds.parse().ok());
-    asked.map_or(usual, |seeds: u64| seeds / 100)
+    asked.map_or(usual, |seeds: u64| (seeds / 100).max(1))
 }
 
 /// Not a test: the world that another test asks for.
@@ -190,10 +190,9 @@ fn one_world() -> Result<()> {
     Ok(())
 }
 
-#[test]
-fn a_seed_gives_the_same_log_twice() -> Result<()> {
+fn run_twice(crashes: u64) -> Result<()> {
     let worlds =
-        (0..4).map(ReplayWorld::new).chain((10..10 + seeds(8)).map(ReplayWorld::with_crash));
+        (0..4).map(ReplayWorld::new).chain((10..10 + crashes).map(ReplayWorld::with_crash));
     let worlds = worlds.chain([with_threshold(20), vertical(21), payments(22), payments(24)]);
     look_at(worlds, |world| {
         let (one, other) = (world.log()?, world.log()?);
@@ -210,8 +209,12 @@ fn a_seed_gives_the_same_log_twice() -> Result<()> {
 }
 
 #[test]
-fn sums_are_exact_whoever_crashes() -> Result<()> {
-    let worlds = (100..100 + seeds(14)).flat_map(|seed| {
+fn a_seed_gives_the_same_log_twice() -> Result<()> {
+    run_twice(2)
+}
+
+fn crash_during_sums(count: u64, least_crashes: usize) -> Result<()> {
+    let worlds = (100..100 + count).flat_map(|seed| {
         [ReplayWorld::with_crash(seed), with_threshold(seed), vertical(seed), payments(seed)]
     });
     let crashes = look_at(worlds, |world| {
@@ -219,12 +222,16 @@ fn sums_are_exact_whoever_crashes() -> Result<()> {
         ensure!(is_good(&log), "{}", log.lines().last().unwrap_or_default());
         Ok(log.contains("CRASH").then_some(()))
     })?;
-    ensure!(crashes.len() > 10, "{} crashes", crashes.len());
+    ensure!(crashes.len() >= least_crashes, "{} crashes", crashes.len());
     Ok(())
 }
 
 #[test]
-fn sealed_trees_are_those_in_the_clear_whoever_crashes() -> Result<()> {
+fn sums_are_exact_whoever_crashes() -> Result<()> {
+    crash_during_sums(5, 4)
+}
+
+fn crash_during_trees(count: u64, least_crashes: usize) -> Result<()> {
     let world = |seed: u64| {
         let process =
             ["authority", "aggregator", sums::DEALER, "p0"][usize::try_from(seed % 4).unwrap_or(0)];
@@ -232,13 +239,18 @@ fn sealed_trees_are_those_in_the_clear_whoever_crashes() -> Result<()> {
         let crash = Some((process.to_owned(), 18 + seed / 4 * 3 % 40));
         ReplayWorld { crash, kind: WorldKind::Sealed, ..ReplayWorld::new(seed) }
     };
-    let crashes = look_at((0..seeds(20)).map(world), |world| {
+    let crashes = look_at((0..count).map(world), |world| {
         let log = world.log()?;
         ensure!(is_good(&log), "{}", log.lines().last().unwrap_or_default());
         Ok(log.contains("CRASH").then_some(()))
     })?;
-    ensure!(crashes.len() >= 10, "{} crashes", crashes.len());
+    ensure!(crashes.len() >= least_crashes, "{} crashes", crashes.len());
     Ok(())
+}
+
+#[test]
+fn sealed_trees_are_those_in_the_clear_whoever_crashes() -> Result<()> {
+    crash_during_trees(4, 2)
 }
 
 /// Under a threshold key more happens before the sums.
@@ -271,13 +283,16 @@ fn what_is_said_only_once_survives_a_crash() -> Result<()> {
 }
 
 /// The simulation finds drivers that send messages before the state behind them is durable.
-#[test]
-fn messages_that_leave_too_early_are_found() -> Result<()> {
-    let found = [ReplayWorld::with_crash, with_threshold, vertical, payments, ending_early]
-        .map(|world| find_mutant(EARLY, world));
-    let found = found.into_iter().collect::<Result<Vec<_>>>()?;
+fn find_early_messages(worlds: &[fn(u64) -> ReplayWorld]) -> Result<()> {
+    let found = worlds.iter().map(|world| find_mutant(EARLY, world));
+    let found = found.collect::<Result<Vec<_>>>()?;
     println!("found by {found:?}");
     Ok(())
+}
+
+#[test]
+fn messages_that_leave_too_early_are_found() -> Result<()> {
+    find_early_messages(&[ReplayWorld::with_crash])
 }
 
 #[test]
@@ -294,16 +309,20 @@ fn with_restore(seed: u64) -> ReplayWorld {
     ReplayWorld { crash, kind: WorldKind::Restores, ..ReplayWorld::new(seed) }
 }
 
-#[test]
-fn no_restore_gives_anything_back_and_no_move_stops_a_role() -> Result<()> {
+fn play_restores(histories: u64) -> Result<()> {
     // Seeds 38 and 39 kill a party after its upload. Seed 228 loses the request by which the
     // aggregator learns of a new party, and the last two copy a party during its job.
-    look_at((0..2 * seeds(16)).chain([38, 39, 228, 903, 1182]).map(with_restore), |world| {
+    look_at((0..histories).chain([38, 39, 228, 903, 1182]).map(with_restore), |world| {
         let log = world.log()?;
         ensure!(is_good(&log), "{}", log.lines().last().unwrap_or_default());
         Ok(None::<()>)
     })?;
     Ok(())
+}
+
+#[test]
+fn no_restore_gives_anything_back_and_no_move_stops_a_role() -> Result<()> {
+    play_restores(restores::EACH_STAKE)
 }
 
 #[test]
@@ -340,4 +359,33 @@ fn find_mutant(mutant: &'static str, world: impl Fn(u64) -> ReplayWorld) -> Resu
         }
     }
     anyhow::bail!("2000 seeds do not find the mutant")
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_seed_gives_the_same_log_twice() -> Result<()> {
+        run_twice(seeds(8))
+    }
+
+    #[test]
+    fn sums_are_exact_whoever_crashes() -> Result<()> {
+        crash_during_sums(seeds(14), 11)
+    }
+
+    #[test]
+    fn sealed_trees_are_those_in_the_clear_whoever_crashes() -> Result<()> {
+        crash_during_trees(seeds(20), 10)
+    }
+
+    #[test]
+    fn no_restore_gives_anything_back_and_no_move_stops_a_role() -> Result<()> {
+        play_restores(2 * seeds(16))
+    }
+
+    #[test]
+    fn messages_that_leave_too_early_are_found() -> Result<()> {
+        find_early_messages(&[with_threshold, vertical, payments, ending_early])
+    }
 }

@@ -156,10 +156,18 @@ fn run_banks(banks: u64) -> (Vec<String>, BTreeMap<&'static str, u64>) {
     (stopped, found)
 }
 
+fn check_months(banks: u64) {
+    let (stopped, found) = run_banks(banks);
+    assert!(
+        stopped.len() <= 1
+            && found.len() == 6
+            && found.values().all(|months| *months >= 2 * banks - 1)
+    );
+}
+
 #[test]
 fn honest_months_pass_and_broken_ones_stop_with_their_cause() {
-    let (stopped, found) = run_banks(3);
-    assert!(stopped.len() <= 1 && found.len() == 6 && found.values().all(|months| *months >= 5));
+    check_months(1);
 }
 
 #[test]
@@ -264,4 +272,13 @@ fn newest_days_without_cases_are_a_fault_but_an_earlier_wave_is_not() {
     assert!(with(|_, row| row < 4).is_empty());
     assert!(with(|day, row| row < if day < 27 { 20 } else { 2 }).is_empty());
     assert!(with(|day, row| row < if day == 12 { 100 } else { 1 }).is_empty());
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn honest_months_pass_and_broken_ones_stop_with_their_cause() {
+        check_months(3);
+    }
 }

@@ -520,15 +520,14 @@ fn label_auc(data: &JobData, columns: &[usize], labels: LabelPrivacy) -> (f64, f
 ///
 /// Measured AUC: 1.000 without noise; 0.680, 0.591, 0.529 at epsilon 8, 4, 1, where the bounds are 0.866,
 /// 0.729, 0.569 (0.5 is nothing, one standard deviation is 0.013).
-#[test]
-fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
+fn attack_labels(epsilons: &[f64]) {
     let columns = [4, 4, 4];
     let coins = JobData::new(4, &columns, 2048, 0.0);
     let margin = auc_margin(coins.labels.len());
     let (open, ..) = label_auc(&coins, &columns, LabelPrivacy::Visible);
     assert!(open > 0.99, "{open}");
     let mut last = open;
-    for epsilon in [8.0, 4.0, 1.0] {
+    for &epsilon in epsilons {
         let (found, _, bound) = label_auc(&coins, &columns, noise(epsilon));
         assert!(found < bound + margin && found > 0.5 - margin, "{found} {bound}");
         assert!(found < last + margin);
@@ -539,6 +538,11 @@ fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
     let telling = JobData::new(5, &columns, 2048, 0.5);
     let (found, own, _) = label_auc(&telling, &columns, LabelPrivacy::Visible);
     assert!(found > 0.99 && own < 0.75, "{found} {own}");
+}
+
+#[test]
+fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
+    attack_labels(&[4.0]);
 }
 
 // The label holder.
@@ -1296,5 +1300,14 @@ fn the_bytes_of_a_batch_fit_another_split() {
             assert_eq!(opened[j], inner(&x).wrapping_add(mask));
             assert!(masks.insert(mask) && mask != 0, "without masks <v, x> would be open");
         }
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn over_the_epochs_a_passive_party_finds_labels_that_no_noise_hides() {
+        attack_labels(&[8.0, 4.0, 1.0]);
     }
 }

@@ -11,15 +11,9 @@ fn enqueue(world: &ProcessDeployment, count: usize, dim: u32) -> Vec<String> {
         let job = json!({
             "title": format!("Sum {number} of {dim}"), "max_parties": 3, "quorum": 3, "sum": { "dim": dim, "max_abs": 1000 },
         });
-        let mut created = Value::Null;
-        world.until(|| {
-            created = serde_json::from_str(
-                &fetch(&world.aggregator, "POST", "/v1/jobs", &job.to_string()).unwrap(),
-            )
-            .unwrap();
-            created["job"].is_string()
-        });
-        created["job"].as_str().unwrap().to_owned()
+        let answer = fetch(&world.aggregator, "POST", "/v1/jobs", &job.to_string()).unwrap();
+        let created: Value = serde_json::from_str(&answer).unwrap();
+        created["job"].as_str().expect(&answer).to_owned()
     };
     let jobs = (0..count).map(create).collect();
     world.until(|| {
@@ -57,11 +51,15 @@ fn requests_per_sum(waiting: usize) -> u64 {
     (requests() - before) / done()
 }
 
+fn compare_queues(waiting: usize) {
+    let [short, long] = [10, waiting].map(requests_per_sum);
+    println!("requests for each sum: {short} with 10 waiting jobs, {long} with {waiting}");
+    assert!(long <= 2 * short, "{long} and {short}");
+}
+
 #[test]
 fn a_long_queue_adds_few_requests_to_a_sum() {
-    let [short, long] = [10, 1000].map(requests_per_sum);
-    println!("requests for each sum: {short} with 10 waiting jobs, {long} with 1000");
-    assert!(long <= 2 * short, "{long} and {short}");
+    compare_queues(100);
 }
 
 #[test]
@@ -117,5 +115,14 @@ mod external {
         assert_eq!(titles(), [33]);
         browser.open(&format!("{}/console?text=%22%3E%3Cb%3Ebold", world.aggregator));
         assert!(browser.text().contains("No job matches") && !browser.text().contains("bold"));
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_long_queue_adds_few_requests_to_a_sum() {
+        compare_queues(1000);
     }
 }

@@ -164,23 +164,31 @@ mod tests {
         (cells.into(), sum / cases as f64)
     }
 
-    #[test]
-    fn the_range_holds_the_true_average_precision_and_the_figure_has_no_bias() {
-        for (cases, most_width) in [(500, 0.25), (5000, 0.1)] {
+    fn check_ranges(sizes: &[(usize, f64)], seeds: u32) {
+        for &(cases, most_width) in sizes {
             let (mut held, mut bias, mut widths) = (0, 0.0, Vec::new());
-            for seed in 0..100 {
-                let (cells, truth) = evaluate(cases, seed);
+            for seed in 0..seeds {
+                let (cells, truth) = evaluate(cases, seed.into());
                 let ScoreEstimate { average_precision, range: [low, high], .. } =
                     estimate_scores(&cells, DEVIATION).unwrap();
                 held += u32::from((low..=high).contains(&truth) && high - low <= WIDEST_RANGE);
-                bias += (average_precision - truth) / 100.0;
+                bias += (average_precision - truth) / f64::from(seeds);
                 widths.push(high - low);
             }
             widths.sort_by(f64::total_cmp);
-            let figures = format!("{cases} cases: {held} held, bias {bias}, width {}", widths[50]);
+            let width = widths[widths.len() / 2];
+            let figures = format!("{cases} cases: {held} held, bias {bias}, width {width}");
             println!("{figures}");
-            assert!(held >= 85 && bias.abs() < 0.02 && widths[50] <= most_width, "{figures}");
+            assert!(
+                100 * held >= 85 * seeds && bias.abs() < 0.02 && width <= most_width,
+                "{figures}"
+            );
         }
+    }
+
+    #[test]
+    fn the_range_holds_the_true_average_precision_and_the_figure_has_no_bias() {
+        check_ranges(&[(5000, 0.1)], 20);
     }
 
     #[test]
@@ -189,6 +197,15 @@ mod tests {
         for count in [i64::MAX, 1 << 40] {
             let found = estimate_scores(&[count; 128], DEVIATION).unwrap();
             assert!((found.average_precision - 0.5).abs() < 0.01, "{}", found.average_precision);
+        }
+    }
+
+    mod long {
+        use super::*;
+
+        #[test]
+        fn the_range_holds_the_true_average_precision_and_the_figure_has_no_bias() {
+            check_ranges(&[(500, 0.25), (5000, 0.1)], 100);
         }
     }
 }

@@ -306,8 +306,7 @@ fn what_is_missing_clipped_or_rare_is_never_passed_over() {
     assert!(drift.doubts.iter().any(|doubt| doubt.contains("labels are missing")), "{drift:?}");
 }
 
-#[test]
-fn a_shifted_month_is_noticed_and_another_sample_is_not() {
+fn check_shifts(seeds: u64) {
     let schema = Schema {
         columns: vec![
             Column {
@@ -332,11 +331,16 @@ fn a_shifted_month_is_noticed_and_another_sample_is_not() {
         let changes = drift::between(&spring, &evaluated(&workload, &table)).unwrap();
         changes.into_iter().map(|change| change.what).collect()
     };
-    for seed in 1..=100 {
+    for seed in 1..=seeds {
         assert_eq!(what(month(seed, 1.0, 0.05)), [""; 0], "{seed}");
         assert_eq!(what(month(seed, 1.5, 0.05)), ["amount"], "{seed}");
         assert_eq!(what(month(seed, 1.0, 0.12)), ["fraud"], "{seed}");
     }
+}
+
+#[test]
+fn a_shifted_month_is_noticed_and_another_sample_is_not() {
+    check_shifts(10);
 }
 
 #[test]
@@ -470,5 +474,14 @@ fn a_group_is_unequal_only_if_chance_does_not_explain_its_alerts() {
         // Noise widens the interval.
         let noisy = groups::list_intervals(&Assessment::new(&file).unwrap().groups, 1e4);
         assert_eq!(noisy[0].verdict, ImpactVerdict::TooFewToTell);
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_shifted_month_is_noticed_and_another_sample_is_not() {
+        check_shifts(100);
     }
 }

@@ -90,16 +90,20 @@ fn fewest_shown(opened: &[Tables]) -> Option<usize> {
     shown.min()
 }
 
-#[test]
-fn no_combination_of_accepted_sums_shows_fewer_than_three_parties() {
+fn search_histories(count: u32) {
     let mut rng = ChaCha20Rng::seed_from_u64(5);
     let fewest = |least, rng: &mut ChaCha20Rng| {
-        let histories = (0..1000).map(|_| history(rng, 4, least));
+        let histories = (0..count).map(|_| history(rng, 4, least));
         histories.filter_map(|opened| fewest_shown(&opened)).min()
     };
     assert_eq!(fewest(LEAST_COMPANIONS, &mut rng), Some(3));
     // The same search finds leaks as soon as two are enough.
     assert_eq!(fewest(2, &mut rng), Some(2));
+}
+
+#[test]
+fn no_combination_of_accepted_sums_shows_fewer_than_three_parties() {
+    search_histories(200);
 }
 
 fn tables(letters: &str, changed: &str) -> Tables {
@@ -311,4 +315,13 @@ fn a_small_change_needs_companions_and_is_none() {
         groups.alone(&tables, 3, |_| false, Name::clone).len()
     };
     assert_eq!([count_alone("ABC"), count_alone("AB"), count_alone("")], [0, 4, 2]);
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn no_combination_of_accepted_sums_shows_fewer_than_three_parties() {
+        search_histories(1000);
+    }
 }

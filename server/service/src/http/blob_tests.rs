@@ -237,7 +237,8 @@ async fn a_small_upload_resumes_after_a_cut_at_any_byte() {
             receiver.forget();
             let limits = if upwards { (at, u64::MAX) } else { (u64::MAX, at) };
             let (url, cuts) = proxy(addr(&server), move |n| (n == 0).then_some(limits)).await;
-            let client = reqwest::Client::new();
+            // Reading the system's certificates would cost more than the upload.
+            let client = reqwest::Client::builder().tls_certs_only([]).build().unwrap();
             upload(&client, &url, &header(&reader), &reader, &eager()).await.unwrap();
             let received = receiver.object().await.unwrap();
             assert_eq!(received.read_range(0..200).await.unwrap(), bytes);

@@ -82,21 +82,36 @@ impl CrashJobKind {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_services_lose_nothing_and_open_every_round_once() -> anyhow::Result<()> {
-    run(CrashJobKind::Training, |jobs| jobs - jobs / 4).await
+    run(CrashJobKind::Training, 2).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_holders_make_one_key_and_open_every_round_once() -> anyhow::Result<()> {
-    run(CrashJobKind::Threshold, |jobs| jobs / 4).await
+    run(CrashJobKind::Threshold, 2).await
 }
 
-async fn run(kind: CrashJobKind, part: impl Fn(u64) -> u64) -> anyhow::Result<()> {
-    let setting = |name: &str, default| match std::env::var(name) {
-        Ok(text) => text.parse::<u64>().with_context(|| format!("{name}={text:?}")),
-        Err(_) => Ok(default),
-    };
-    let (jobs, seed) = (setting("QUORATE_CRASH_JOBS", 20)?, setting("QUORATE_CRASH_SEED", 1)?);
-    let jobs = part(jobs).max(1);
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn killed_services_lose_nothing_and_open_every_round_once() -> anyhow::Result<()> {
+        let jobs = read_setting("QUORATE_CRASH_JOBS", 20)?;
+        run(CrashJobKind::Training, jobs - jobs / 4).await
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn killed_holders_make_one_key_and_open_every_round_once() -> anyhow::Result<()> {
+        run(CrashJobKind::Threshold, read_setting("QUORATE_CRASH_JOBS", 20)? / 4).await
+    }
+}
+
+fn read_setting(name: &str, default: u64) -> anyhow::Result<u64> {
+    let Ok(text) = std::env::var(name) else { return Ok(default) };
+    text.parse().with_context(|| format!("{name}={text:?}"))
+}
+
+async fn run(kind: CrashJobKind, jobs: u64) -> anyhow::Result<()> {
+    let (jobs, seed) = (jobs.max(1), read_setting("QUORATE_CRASH_SEED", 1)?);
     let folder = tempfile::tempdir()?;
     let done = match Crash::start(kind, folder.path(), seed).await {
         Ok(crash) => crash.run(jobs).await,
@@ -144,7 +159,11 @@ impl Crash {
 
     async fn run(mut self, jobs: u64) -> anyhow::Result<()> {
         let mut ids = BTreeSet::new();
-        for job in 0..jobs {
+        // A job can pass a moment between two looks at it. Further jobs make up for that.
+        for job in 0..jobs + 10 {
+            if job >= jobs && self.check_kills(jobs).is_ok() {
+                break;
+            }
             ids.insert(self.job(job).await.with_context(|| format!("job {job}"))?);
         }
         let recordings: Vec<Vec<HttpExchange>> =
@@ -157,8 +176,17 @@ impl Crash {
                 ensure!(opened == all, "job {id}, round {round}: {opened:?} keys");
             }
         }
+        println!("{} jobs, {} rounds, kills: {:?}", ids.len(), keys.len(), self.killed);
+        self.check_kills(jobs)?;
+        if self.kind == CrashJobKind::Threshold {
+            self.fleet.services().for_each(ServiceProcess::kill);
+            threshold::check_stores(&self.folder, &self.prepared, &ids).await?;
+        }
+        Ok(())
+    }
+
+    fn check_kills(&self, jobs: u64) -> anyhow::Result<()> {
         let kills: u32 = self.killed.values().sum();
-        println!("{jobs} jobs, {} rounds, {kills} kills: {:?}", keys.len(), self.killed);
         ensure!(u64::from(kills) >= jobs, "only {kills} kills: jobs end before they are killed");
         if self.kind == CrashJobKind::Threshold {
             let at = |moment| self.killed.keys().filter(|(when, _)| *when == moment).count();
@@ -167,8 +195,6 @@ impl Crash {
                 keying > 0 && sharing > 0,
                 "{keying} services killed for keys, {sharing} for shares"
             );
-            self.fleet.services().for_each(ServiceProcess::kill);
-            threshold::check_stores(&self.folder, &self.prepared, &ids).await?;
         }
         Ok(())
     }

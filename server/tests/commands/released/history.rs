@@ -5,10 +5,10 @@
 //! token expires in 2037.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use quorate_tests::testbed::{Testbed, text};
+use quorate_tests::testbed::{Testbed, reserve_ports, text};
 use serde_json::{Value, json};
 
 use super::{FIXTURES, tar};
@@ -17,21 +17,19 @@ pub(super) const BANKS: [&str; 3] = ["bank-1", "bank-2", "bank-3"];
 const HOLDERS: [&str; 3] = ["lender", "registry", "shop"];
 const CONSENT: &str = "--seen-alone --max-epsilon 100";
 
-/// The stores have pinned the addresses of their services.
-static PORTS: Mutex<()> = Mutex::new(());
-
 /// An unpacked fixture of `make_history.py`.
 pub(super) struct StoredDeployment {
     pub(super) testbed: Testbed,
     /// The ids of the jobs by their titles.
     pub(super) jobs: BTreeMap<String, String>,
     // Declared last, so that the services end before it is released.
-    _ports: MutexGuard<'static, ()>,
+    _ports: File,
 }
 
 impl StoredDeployment {
     pub(super) fn unpack(fixture: &str) -> Self {
-        let ports = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
+        // The stores have pinned the addresses of their services.
+        let ports = reserve_ports("history");
         let testbed = Testbed::new(crate::PROGRAM);
         tar(&["-xzf", &format!("{FIXTURES}/{fixture}.tar.gz")], testbed.folder()).unwrap();
         let jobs = serde_json::from_slice(&std::fs::read(testbed.path("jobs.json")).unwrap());

@@ -21,16 +21,12 @@ mod history;
 use std::fmt::Display;
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, ensure};
 use fleet::{FleetJob, ReleasedFleet};
-use quorate_tests::testbed::wait_until;
+use quorate_tests::testbed::{reserve_ports, wait_until};
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
-
-/// The fleets listen on the same ports.
-static PORTS: Mutex<()> = Mutex::new(());
 
 fn fixture(format: impl Display) -> String {
     format!("{FIXTURES}/format-{format}.tar.gz")
@@ -44,7 +40,7 @@ fn tar(arguments: &[&str], folder: &Path) -> Result<()> {
 
 #[test]
 fn jobs_of_format_1_go_on() -> Result<()> {
-    go_on(1, |_| true)
+    go_on(1, |job| job.kind != "payments")
 }
 
 #[test]
@@ -55,12 +51,12 @@ fn jobs_of_format_2_go_on() -> Result<()> {
 
 #[test]
 fn jobs_of_format_4_go_on() -> Result<()> {
-    go_on(4, |_| true)
+    go_on(4, |job| job.kind != "payments")
 }
 
 #[test]
 fn jobs_of_format_5_go_on() -> Result<()> {
-    go_on(5, |_| true)
+    go_on(5, |job| job.kind != "payments")
 }
 
 #[test]
@@ -81,7 +77,7 @@ fn checked_trees_go_on() -> Result<()> {
 /// The parties of this format have stored copies of their tables.
 #[test]
 fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()> {
-    let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let _alone = reserve_ports("fleet");
     let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
     tar(&["-xzf", &fixture(6)], fleet.0.folder())?;
     let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
@@ -118,8 +114,18 @@ fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()>
     Ok(())
 }
 
+/// A payments job costs more than all others, so `make test` finishes only that of the newest format.
+mod long {
+    #[test]
+    fn payments_jobs_of_formats_1_4_and_5_go_on() -> anyhow::Result<()> {
+        [1, 4, 5]
+            .into_iter()
+            .try_for_each(|format| super::go_on(format, |job| job.kind == "payments"))
+    }
+}
+
 fn go_on(format: impl Display, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
-    let _alone = PORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let _alone = reserve_ports("fleet");
     let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
     tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
     let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;

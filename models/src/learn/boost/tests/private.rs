@@ -232,13 +232,12 @@ fn attack(job: &PrivateJob, how: Attack, (run, is_planted): (u32, bool)) -> [f64
 }
 
 /// Returns the epsilon that an attack proves, at a confidence of 99 % for all `attacks` together.
-fn audit(job: &PrivateJob, how: Attack, attacks: usize) -> f64 {
-    const RUNS: usize = 1800;
-    const RANKS: [usize; 4] = [9, 36, 180, 900];
+fn audit(job: &PrivateJob, how: Attack, attacks: usize, runs: usize) -> f64 {
+    let ranks = [200, 50, 10, 2].map(|part| runs / part);
     // Three statistics, two directions, and two bounds for each threshold.
-    let level = 0.01 / (attacks * 3 * 2 * 2 * RANKS.len()) as f64;
+    let level = 0.01 / (attacks * 3 * 2 * 2 * ranks.len()) as f64;
     let play = |world: u32| {
-        let runs = (0..).take(RUNS).map(|run: u32| attack(job, how, (2 * run + world, world == 1)));
+        let runs = (0..).take(runs).map(|run: u32| attack(job, how, (2 * run + world, world == 1)));
         Vec::from_iter(runs)
     };
     let (worlds, mut proved) = ([0, 1].map(play), 0f64);
@@ -247,25 +246,39 @@ fn audit(job: &PrivateJob, how: Attack, attacks: usize) -> f64 {
             .each_ref()
             .map(|runs| Vec::from_iter(runs.iter().map(|own| sign * own[statistic])));
         without.sort_by(|a, b| b.total_cmp(a));
-        for rank in RANKS {
+        for rank in ranks {
             let misses = with.iter().filter(|own| **own <= without[rank]).count();
-            let found = 1.0 - bound_chance(misses, RUNS, level) - DELTA;
-            proved = proved.max((found / bound_chance(rank, RUNS, level)).ln());
+            let found = 1.0 - bound_chance(misses, runs, level) - DELTA;
+            proved = proved.max((found / bound_chance(rank, runs, level)).ln());
         }
     }
     proved
 }
 
-#[test]
-fn an_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_tenth() {
+/// Audits the stated noise, and a share of it that so many runs must expose.
+fn check_audit(runs: usize, weak_share: f64) {
     const EPSILON: f64 = 1.0;
     let spec = BoostSpec { trees: 2, depth: 1, ..make_trees(1, None).with_private_defaults() };
     let parked = FOLD_EDGES.into_iter().chain([0, i64::MIN + 1]).map(Attack::Park);
     let attacks = Vec::from_iter([Attack::Watch, Attack::Flood].into_iter().chain(parked));
-    let [stated, tenth] = [1.0, 0.1].map(|share| {
+    let [stated, weak] = [1.0, weak_share].map(|share| {
         let job = PrivateJob::new(spec.clone(), EPSILON, share);
-        let proved = attacks.iter().map(|how| (how, audit(&job, *how, attacks.len())));
+        let proved = attacks.iter().map(|how| (how, audit(&job, *how, attacks.len(), runs)));
         proved.inspect(|own| println!("{share} of the noise: {own:.2?}")).any(|own| own.1 > EPSILON)
     });
-    assert_eq!((stated, tenth), (false, true));
+    assert_eq!((stated, weak), (false, true));
+}
+
+#[test]
+fn a_short_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_hundredth() {
+    check_audit(200, 0.01);
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn an_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_tenth() {
+        check_audit(1800, 0.1);
+    }
 }

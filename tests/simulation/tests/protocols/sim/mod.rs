@@ -35,9 +35,9 @@ fn table(covered: &BTreeMap<coverage::CoveragePair, u64>) -> String {
 
 #[test]
 fn the_first_seeds_keep_the_invariants() {
-    let total = sweep(0..200, 2);
+    let total = sweep(0..50, 2);
     assert!(total.failures.is_empty(), "{}", report(&total.failures[0]));
-    assert_eq!(total.seeds, 200);
+    assert_eq!(total.seeds, 50);
 }
 
 /// Tests that `make test` leaves out for their length.

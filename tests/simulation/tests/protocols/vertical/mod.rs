@@ -85,13 +85,16 @@ fn models(table: &Table, target: &str) -> [VerticalModel; 3] {
 
 /// Linear, logistic and SVM, three data sets, 2, 3 and 5 passive parties, with and without label noise:
 /// every party's weights and the label holder's scores are those of the plain twin.
-#[test]
-fn jobs_over_real_columns_equal_training_on_joined_rows() {
-    let mut jobs = 0u64;
+fn compare_with_joined_rows(is_chosen: fn(u64) -> bool, expected: usize) {
+    let (mut jobs, mut compared) = (0u64, 0);
     for (set, target, count) in SETS {
         let table = read(set);
         for (number, model) in models(&table, target).into_iter().enumerate() {
             for passive in [2, 3, 5] {
+                jobs += 1;
+                if !is_chosen(jobs) {
+                    continue;
+                }
                 let spec = spec(&table, set, target, model, passive);
                 let rows: Vec<usize> = (0..count as usize).collect();
                 let all = vec![true; rows.len()];
@@ -119,7 +122,7 @@ fn jobs_over_real_columns_equal_training_on_joined_rows() {
                     }),
                     faults: FaultRates::NONE,
                 };
-                jobs += 1;
+                compared += 1;
                 let report = run(jobs, plan);
                 let what = format!("{set} {model:?} {passive}");
                 assert_eq!(report.outcome, Outcome::Done, "{what}");
@@ -132,14 +135,19 @@ fn jobs_over_real_columns_equal_training_on_joined_rows() {
             }
         }
     }
-    assert_eq!(jobs, 27);
+    assert_eq!(compared, expected);
+}
+
+#[test]
+fn jobs_over_real_columns_equal_training_on_joined_rows() {
+    // Each data set, model and number of parties once.
+    compare_with_joined_rows(|job| [1, 14, 27].contains(&job), 3);
 }
 
 /// The fit of central training, the mean over the five folds, which the three cuts share. The references are
 /// scikit-learn's logistic regression and linear SVM, run to convergence on the same folds, and for the
 /// linear model the exact solution of the least squares on classes as 1 and -1.
-#[test]
-fn the_fit_is_that_of_central_training() {
+fn compare_fit(sets: &[usize]) {
     // Set, model by position, epochs, batch, step, what is compared (area or share), reference.
     let cases = [
         (0, 0, 60, 112, 0.02, "AUC", 0.9066),
@@ -153,6 +161,9 @@ fn the_fit_is_that_of_central_training() {
         (2, 2, 40, 256, 0.1, "accuracy", 0.8311),
     ];
     for (set, model, epochs, batch, learning_rate, measure, reference) in cases {
+        if !sets.contains(&set) {
+            continue;
+        }
         let (file, target, _) = SETS[set];
         let table = read(file);
         let model = models(&table, target)[model];
@@ -166,5 +177,24 @@ fn the_fit_is_that_of_central_training() {
         let mean = sum / 5.0;
         println!("{file} {model:?}: {measure} {mean:.4}, central {reference}");
         assert!(mean > reference - 0.01, "{file} {model:?}: {measure} {mean}, central {reference}");
+    }
+}
+
+#[test]
+fn the_fit_is_that_of_central_training() {
+    compare_fit(&[0]);
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn jobs_over_real_columns_equal_training_on_joined_rows() {
+        compare_with_joined_rows(|_| true, 27);
+    }
+
+    #[test]
+    fn the_fit_is_that_of_central_training() {
+        compare_fit(&[1, 2]);
     }
 }
