@@ -77,6 +77,17 @@ pub enum WorkloadError {
         /// The name.
         name: String,
     },
+    /// A real setting outside its bounds.
+    #[error("{what} is {got}, but the allowed range is {range}")]
+    #[non_exhaustive]
+    RealBounds {
+        /// Which one.
+        what: &'static str,
+        /// The value given.
+        got: String,
+        /// The allowed values.
+        range: String,
+    },
 }
 
 /// Bound on the rows of one party, where a job file has none.
@@ -104,7 +115,13 @@ pub(super) fn within(
 
 pub(super) fn real(what: &'static str, got: f64, min: f64, max: f64) -> Result<(), WorkloadError> {
     // NaN is in no range.
-    if (min..=max).contains(&got) { Ok(()) } else { Err(WorkloadError::Real(what)) }
+    if (min..=max).contains(&got) {
+        return Ok(());
+    }
+    // `Debug` gives very large and very small numbers an exponent.
+    let show = |value: f64| format!("{value:?}").trim_end_matches(".0").to_owned();
+    let range = format!("{} to {}", show(min), show(max));
+    Err(WorkloadError::RealBounds { what, got: show(got), range })
 }
 
 pub(super) fn distinct<'a>(

@@ -326,9 +326,7 @@ impl Schema {
                 ColumnKind::Numeric { offset, scale_log2 }
                 | ColumnKind::Measure { offset, scale_log2, .. } => {
                     real("offset", *offset, f64::MIN, f64::MAX)?;
-                    if !(-900..=900).contains(scale_log2) {
-                        return Err(WorkloadError::Real("scale_log2"));
-                    }
+                    real("scale_log2", f64::from(*scale_log2), -900.0, 900.0)?;
                 }
                 ColumnKind::Category { levels } | ColumnKind::Month { levels } => {
                     within("levels", levels.len() as u64, 1, MAX_LEVELS as u64)?;

@@ -16,12 +16,7 @@ pub(super) fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Va
         );
     }
     world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
-    let mut job = String::new();
-    world.until(|| {
-        let output = world.attempt(&format!("job create {arguments}"));
-        job = super::text(&output.stdout).trim().to_owned();
-        output.status.success()
-    });
+    let job = world.run(&format!("job create {arguments}")).trim().to_owned();
     let start = |bank| {
         let data = world.path(&format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
@@ -50,7 +45,8 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
         ("--pad-cipher rc4", "pad_cipher"),
         ("--round-timeout-seconds=-1", "round_timeout_seconds"),
         ("--straggler-grace-seconds=-1", "straggler_grace_seconds"),
-        ("--colsample 2", "colsample"),
+        ("--colsample 2", "colsample is 2, but the allowed range is 0.01 to 1"),
+        ("--learning-rate 20", "learning_rate is 20, but the allowed range is 1e-6 to 10"),
         ("--held-out 0.9", "validation_fraction"),
     ] {
         let error = world.fail(&format!("job create --train s.toml --parties 3 {flag}"));
