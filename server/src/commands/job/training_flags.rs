@@ -82,6 +82,12 @@ fn parse_direction(text: &str) -> Result<(String, i8), &'static str> {
 }
 
 impl TrainingFlags {
+    /// Returns the defaults, except for the number of trees, their depth and the validation rows.
+    pub(in crate::commands) fn keep_size(&self) -> Self {
+        let Self { rounds, depth, validation_fraction, .. } = *self;
+        Self { rounds, depth, validation_fraction, ..Self::default() }
+    }
+
     /// Sets the keys of boosted trees that have a flag, also in a job from a file.
     ///
     /// # Errors

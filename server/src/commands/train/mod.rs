@@ -260,8 +260,7 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
 
     let mut flags = args.training.clone();
     flags.validation_fraction.get_or_insert(TRIAL_FRACTION);
-    let mut sealed = TrainingFlags::default();
-    sealed.validation_fraction = flags.validation_fraction;
+    let sealed = flags.keep_size();
     let run_trial = |trial, flags| run_trial(workspace, (&schema, &banks), trial, flags);
     let trial = if is_trial { run_trial(OWN_TRIAL, flags).await } else { None };
     let has_sealed = is_private && banks.len() > 2;
