@@ -22,11 +22,11 @@ impl Party {
         self.inner.sealing.is_required.store(is_required, Ordering::Relaxed);
     }
 
-    /// Limits the sealed trainings between two large changes of this party's table, because many trainings average the noise in
-    /// their values away. A training counts once for every 3,200 leaves.
+    /// Limits the sealed trainings between two large changes of this party's table. Each one leaks more to a party that
+    /// invents rows, and no number is safe. A training counts once for every 3,200 leaves.
     ///
     /// Beyond the limit, the party leaves a job with [`Code::BudgetSpent`]. With any limit, it also rejects new trainings of
-    /// edition 5, which have no such noise. Without a limit, the default, the party warns from the eleventh training on.
+    /// edition 5, whose values have no noise. Without a limit, the default, the party warns from the eleventh training on.
     pub fn limit_sealed_trainings(&self, most: Option<u32>) {
         *self.inner.sealing.most_trainings.lock().unwrap_or_else(PoisonError::into_inner) = most;
     }

@@ -1,4 +1,4 @@
-//! Implements the owner's limit on sealed trainings, whose noise averages out over many of them.
+//! Implements the owner's limit on sealed trainings, each of which leaks more of the same rows.
 //!
 //! The count follows from the [history](super::history) of the data set, which forgets a job once
 //! every authority confirms that it has opened nothing.
@@ -12,8 +12,8 @@ use quorate_runtime::internal::has_lost_trainings;
 use super::TableMemory;
 use crate::party::{MACHINE, PartyError};
 
-/// The number of trainings that `docs/leakage.md` measures.
-const SAFE_TRAININGS: u32 = 10;
+/// The count above which a party without a limit warns. Fewer trainings leak too.
+const WARNING_THRESHOLD: u32 = 10;
 
 impl TableMemory {
     /// Checks a job that counts `own` times, after the `earlier` sealed jobs on its table. Returns
@@ -44,7 +44,7 @@ impl TableMemory {
                 None => 1,
             };
         }
-        let most = self.most_trainings.unwrap_or(SAFE_TRAININGS);
+        let most = self.most_trainings.unwrap_or(WARNING_THRESHOLD);
         if spent + own <= u64::from(most) {
             return Ok(None);
         }
@@ -53,10 +53,12 @@ impl TableMemory {
              counts as {own} (one for 3,200 leaves, or for 1,000 levels of trees)",
             self.data_set
         );
-        let risk = "Many trainings average their noise away, so that a party who invents rows can \
-                    rebuild your rare rows";
+        let risk = "With each training, a party that invents rows can rebuild more of your rare \
+                    rows, and only private trees (--epsilon) bound that";
         if self.most_trainings.is_none() {
-            let text = format!("{count}. {risk}; set --max-sealed-trainings {SAFE_TRAININGS}");
+            let text = format!(
+                "{count}. {risk}; to slow it, set --max-sealed-trainings {WARNING_THRESHOLD}"
+            );
             return Ok(Some(Remark::warning(text)));
         }
         let why = format!(

@@ -52,9 +52,10 @@ pub struct NewerKeys {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub format: Option<u32>,
     /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that
-    /// cannot be sealed is rejected. Default: true with `format = 2` if the job can be sealed and
-    /// `[boost]` has no `edition`, otherwise false. Limits: true requires `[boost]` with best
-    /// splits, the scheme `pad`, 64 bits, no `[privacy]`, and at least two authorities.
+    /// cannot be sealed is rejected. With `[privacy]` and `format = 2`, such trees are private.
+    /// Default: true with `format = 2` if the job can be sealed and `[boost]` has no `edition`,
+    /// otherwise false. Limits: true requires `[boost]` with best splits, the scheme `pad`, 64
+    /// bits, and at least two authorities.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sealed: Option<bool>,
     /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can

@@ -182,7 +182,8 @@ fn the_job_reference_has_the_defaults_that_the_parser_uses() {
                 else {
                     continue;
                 };
-                let literal = key.default.strip_prefix('`').and_then(|text| text.strip_suffix('`'));
+                let default = key.default.rsplit("; in format 1, ").next().unwrap();
+                let literal = default.strip_prefix('`').and_then(|text| text.strip_suffix('`'));
                 let mut job = job.clone();
                 job.pointer_mut(&pointer).unwrap().as_object_mut().unwrap().remove(name);
                 let parsed = serde_json::from_value::<JobFile>(job);

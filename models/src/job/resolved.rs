@@ -51,8 +51,8 @@ impl Job {
     pub fn warn_of_exact_trees(&self) -> Option<String> {
         if self.workload.opens_exact_values() {
             return Some(format!(
-                "{EXACT_VALUES_REVEAL}; to prevent that, upgrade all services and parties to 0.6.0, \
-                 and train a new model without naming an edition"
+                "{EXACT_VALUES_REVEAL}; to leak less, upgrade all services and parties, and train a \
+                 new model without naming an edition. Only private trees (--epsilon) bound the leak"
             ));
         }
         let remedy = self.way_to_seal.as_ref()?;
@@ -275,7 +275,7 @@ fn held_out_permille(keys: &GeneralKeys, workload: &Workload) -> Result<Option<u
             return Ok(Some((share * 1000.0).round() as u16));
         }
     };
-    let why = "validation_fraction requires averaged weights or boosted trees, without noise";
+    let why = "validation_fraction requires averaged weights or boosted trees, without noise from the parties";
     Err(reject(format!("{why}; {cure}")))
 }
 

@@ -73,7 +73,7 @@ pub struct JobSpec {
     pub max_attempts: u16,
     /// Fraction of its rows that every party excludes from training to measure the model's quality.
     /// It is rounded to thousandths. Limits: 0.01 to 0.5; only with `[boost]`, or `[train]` without
-    /// `steps`; not with `[privacy]`.
+    /// `steps`; with `[privacy]`, only for private trees.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_out: Option<f64>,
     /// Trains a model that treats groups of people alike, for example

@@ -19,7 +19,7 @@ pub(super) const SEALED_NOISE: &str =
 
 /// The caveat on every figure from the validation rows of a sealed job.
 pub(super) const NOISY_FIGURES: &str = "a sealed job counts its validation rows in coarse bins and with noise, so these \
-    figures are approximate: with 100 cases, the average precision is often off by 0.1, and a mean squared error misses \
+    figures are approximate: with few cases, the average precision can be far off, and a mean squared error misses \
     the few largest errors";
 
 /// Returns the limits of a sealed job's promise. `authorities` are in the order of the manifest.
@@ -31,9 +31,10 @@ pub(super) fn describe_trust<'a>(
     let cheating = if workload.opens_exact_values() {
         "This assumes honest roles: a cheating server or party can steer the opened bits."
     } else if workload.has_private_trees() {
-        "The servers check each other, so one that cheats can only stop the job."
+        "The servers check each other, so one that cheats can only stop the job or bias its own noise."
     } else {
-        "The servers check each other, so one that cheats can only stop the job. A party's false rows can steer the opened bits."
+        "The servers check each other, so one that cheats can only stop the job or bias its own noise. \
+         A party that invents its rows can steer the splits, and rebuild the cases of the others from them."
     };
     format!(
         "{cheating} Any two of the aggregator, the searcher {searcher} and the dealer {dealer} together can see the histograms."

@@ -80,7 +80,11 @@ fn a_bank_limits_its_trainings_until_its_table_changes_much() {
     let warning = "set --max-sealed-trainings 10";
     let [few, many] = [1400, 1401].map(|trees| format!("{TRAIN} --rounds {trees}"));
     assert!(!run_loudly(&world, &check_new(&world, &few)).contains(warning));
-    assert_says(&run_loudly(&world, &check_new(&world, &many)), &["counts as 8", warning]);
+    let advice = format!(
+        "With each training, a party that invents rows can rebuild more of your rare rows, and \
+         only private trees (--epsilon) bound that; to slow it, {warning}"
+    );
+    assert_says(&run_loudly(&world, &check_new(&world, &many)), &["counts as 8", advice.as_str()]);
 }
 
 #[test]
@@ -91,7 +95,9 @@ fn a_bank_with_a_limit_finishes_a_training_without_noise_but_joins_no_other() {
     let trees = "edition = 5\ntrees = 2\ndepth = 1";
     world.write("old.toml", &format!("{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"));
     let (job, risk) = (create(&world, "old.toml"), "whose values carry no noise");
-    assert_says(&run_loudly(&world, "job create old.toml"), &[risk, "without naming an edition"]);
+    let advice = "; to leak less, upgrade all services and parties, and train a new model without \
+                  naming an edition. Only private trees (--epsilon) bound the leak";
+    assert_says(&run_loudly(&world, "job create old.toml"), &[risk, advice]);
     for name in BANKS {
         let settings = std::fs::read_to_string(world.path(&format!("{name}.toml"))).unwrap();
         world.write("lax.toml", &settings.replace("max-sealed-trainings = 10", ""));

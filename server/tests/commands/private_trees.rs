@@ -33,7 +33,9 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
     assert_says(&card, &["private boosted trees", "epsilon 4.000 at delta 1e-6, per record\n"]);
     world.run(&format!("dossier {job} --out dossier.html"));
     let dossier = std::fs::read_to_string(world.path("dossier.html")).unwrap();
-    assert_says(&dossier, &["epsilon 4.000", "Any two of the aggregator", "can only stop the job"]);
+    let trust = "The servers check each other, so one that cheats can only stop the job or bias its \
+                 own noise. Any two of the aggregator";
+    assert_says(&dossier, &["epsilon 4.000", trust]);
     world.run("predict bank-0.json bank-1.csv --reasons 2");
     for format in ["xgboost", "onnx", "sql"] {
         world.run(&format!("model export bank-0.json --format {format} --out exported.{format}"));

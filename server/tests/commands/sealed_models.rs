@@ -34,14 +34,7 @@ pub(super) fn start() -> Testbed {
 }
 
 pub(super) fn create(world: &Testbed, flags: &str) -> String {
-    let mut job = String::new();
-    // The aggregator may not have met its authorities yet.
-    wait_until("a job", || {
-        let output = world.attempt(&format!("job create {flags}"));
-        job = text(&output.stdout).trim().to_owned();
-        output.status.success()
-    });
-    job
+    world.run(&format!("job create {flags}")).trim().to_owned()
 }
 
 /// Runs a command that must succeed, and returns both of its outputs.
@@ -108,7 +101,9 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     let [own, plain] = ["bank-0", "shared"].map(|file| {
         let flags = format!("--precision 0.7 --contributions {file}.why --out alerts.csv");
         let said = run_loudly(&world, &format!("predict {file}.json bank-0.csv {flags}"));
-        assert_says(&said, &["with noise, so these figures are approximate"]);
+        let note = "with noise, so these figures are approximate: with few cases, the average \
+                    precision can be far off, and a mean squared error misses the few largest errors";
+        assert_says(&said, &[note]);
         assert_eq!(said.contains("weigh all leaves equally"), file == "shared", "{said}");
         std::fs::read_to_string(world.path(&format!("{file}.why"))).unwrap()
     });

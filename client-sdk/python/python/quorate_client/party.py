@@ -125,8 +125,8 @@ class Party:
     With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
     `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
     trees or adds noise with an epsilon of at most 10. `max_sealed_trainings` limits the sealed trainings until the
-    table changes in at least 300 rows; 10 is advised. With `require_verified`, the party leaves a job whose totals it
-    cannot verify.
+    table changes in at least 300 rows. Each one leaks more to a party that invents rows, and no number is safe. With
+    `require_verified`, the party leaves a job whose totals it cannot verify.
 
     `data_set` names the party's rows, such as a month. Each data set has its own privacy budget. With
     `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal

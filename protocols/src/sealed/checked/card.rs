@@ -18,11 +18,13 @@ pub const CARD: SecurityProperties = SecurityProperties {
     ],
     utility: "Each tree chooses among about eight thresholds of a column, and its values are rounded and carry noise. \
               The servers exchange about 38 requests per round.",
-    leakage: "one exact winner and up to three values with noise per node, and the counts with noise. Repeated trainings \
-              average the noise away. Like every model, the trees can reveal that a known row was used. Private trees \
+    leakage: "one exact winner and up to three values with noise per node, and the counts with noise. From the winners of \
+              a few trainings, a party that invents its rows can rebuild the others' rows of a rare class. \
+              Like every model, the trees can reveal that a known row was used. Private trees \
               open only winners and sums with noise, within their epsilon.",
     assumptions: &[
         "No two of the aggregator, the first authority and the second authority collude. Any two see the histograms.",
-        "One cheating server can only stop the job. A party's false rows steer sealed trees, and so can a server that a party helps.",
+        "One cheating server can only stop the job or bias its own noise. \
+         A party's false rows steer sealed trees, and so can a server that a party helps.",
     ],
 };

@@ -48,7 +48,7 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     python_method: "fit",
     examples: &[example!("boost"), example!("boost-private")],
     documentation: r#"
-[Private and sealed trees](training.md#boosted-trees) open only the model. Exact trees open histograms, and the rest of this section
+[Private and sealed trees](concepts.md#kinds-of-trees) open only the model. Exact trees open histograms, and the rest of this section
 describes them.
 
 Apart from rounding, exact trees are the same as if one party had all the rows. The first two rounds sum
@@ -106,11 +106,13 @@ pub struct BoostSpec {
     /// Range of the target, if the target is a number.
     #[serde(default)]
     pub real: Option<RealTarget>,
-    /// Number of trees. With more than two classes, each class gets this many. Default: `100`. Limits: `trees` x rounds
-    /// per tree must be below 100,000.
+    /// Number of trees. With more than two classes, each class gets this many. Default: usually 200
+    /// ([details](training.md#settings)); in format 1, `100`. Limits: `trees` x rounds per tree
+    /// must be below 100,000.
     #[serde(default = "defaults::trees")]
     pub trees: u32,
-    /// Number of levels of splits. Default: `6`. Limits: 1 to 12.
+    /// Number of levels of splits. Default: usually 4 ([details](training.md#settings)); in format
+    /// 1, `6`. Limits: 1 to 12.
     #[serde(default = "defaults::depth")]
     pub depth: u32,
     /// How nodes are split. `best` takes one round per level. `random` draws all splits from `seed`, so a tree takes
@@ -124,13 +126,16 @@ pub struct BoostSpec {
     /// factor from its centre. With `[privacy]`, only private trees can use `true`. Default: `true`.
     #[serde(default = "defaults::sketch")]
     pub sketch: bool,
-    /// Factor by which each tree is scaled. Default: `0.1`. Limits: 10^-6 to 10.
+    /// Factor by which each tree is scaled. Default: usually 0.1 ([details](training.md#settings));
+    /// in format 1, `0.1`. Limits: 10^-6 to 10.
     #[serde(default = "defaults::learning_rate")]
     pub learning_rate: f64,
-    /// Weight of the penalty (half the square of a leaf) that is added to the loss. Default: `5.0`. Limits: 0 to 10^6.
+    /// Weight of the penalty (half the square of a leaf) that is added to the loss. Default:
+    /// usually 10 ([details](training.md#settings)); in format 1, `5.0`. Limits: 0 to 10^6.
     #[serde(default = "defaults::l2")]
     pub l2: f64,
-    /// Minimum gain of a split. Default: `0.0`. Limits: 0 to 10^6.
+    /// Minimum gain of a split. Default: usually 1 ([details](training.md#settings)); in format 1,
+    /// `0.0`. Limits: 0 to 10^6.
     #[serde(default)]
     pub gamma: f64,
     /// Minimum number of rows in a bin, over all parties. Sealed trees also need this many rows on
@@ -141,7 +146,8 @@ pub struct BoostSpec {
     /// Fraction of the rows that each tree uses, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
     #[serde(default = "defaults::one", alias = "subsample")]
     pub row_share: f64,
-    /// Fraction of the columns that each tree may split, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
+    /// Fraction of the columns that each tree may split, drawn from `seed`. Default: usually 1
+    /// ([details](training.md#settings)); in format 1, `1.0`. Limits: 0.01 to 1.
     #[serde(default = "defaults::one", alias = "colsample")]
     pub column_share: f64,
     /// The general key `validation_fraction` in thousandths. With 0, all rows are used for training. Default: `0`.
@@ -159,10 +165,9 @@ pub struct BoostSpec {
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// Version of the rules for bins, leaves and the order of growth. With 7, the trees are private. With 6, they are sealed and their values carry noise.
-    /// With 5, they are sealed without that noise. With 4, four trees begin in every round, and with 3
-    /// one tree. With 2, trees grow one after another, which parties of earlier versions can do too. Existing jobs and models
-    /// keep their version. Default: 4 or 3 in a job file with the scheme `pad`, otherwise 2.
+    /// [Version of the rules](upgrading.md#editions-of-boosted-trees) for bins, leaves and the
+    /// order of growth. Existing jobs and models keep their version. Default: 6 for sealed trees, 7
+    /// for private trees, otherwise 2 to 4.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first

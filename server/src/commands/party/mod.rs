@@ -113,9 +113,9 @@ enum PartyAction {
     /// If a party leaves, the others could subtract their next result from the previous one and
     /// learn its figures. The authorities release no such result until the party's owner consents.
     Agree(agree::AgreeArgs),
-    /// List the table copies that versions before 0.5.0 left in the store of a stopped party.
+    /// List the table copies that earlier versions left in the store of a stopped party.
     ListCopies(copies::ListCopiesArgs),
-    /// Erase the table copies that versions before 0.5.0 left in the store of a stopped party, and
+    /// Erase the table copies that earlier versions left in the store of a stopped party, and
     /// print a receipt.
     EraseCopies(copies::EraseCopiesArgs),
     /// Check a table for rows that may have been poisoned before this party received them, and
@@ -265,13 +265,14 @@ struct Participation {
     /// every job must keep to the target, classes and columns of that file.
     #[arg(long)]
     require_sealed: bool,
-    /// Maximum number of sealed trainings until the table changes in at least 300 rows. Many
-    /// trainings average their noise away. A training counts once for every 3,200 leaves. With a
-    /// limit, the party also rejects new trainings of edition 5. Without one, it warns after 10.
+    /// Maximum number of sealed trainings until the table changes in at least 300 rows. Each one
+    /// leaks more to a party that invents rows, and no number is safe. A training counts once for
+    /// every 3,200 leaves. With a limit, the party also rejects new sealed trees whose values have
+    /// no noise. Without one, it warns after 10.
     #[arg(long, value_name = "N")]
     max_sealed_trainings: Option<u32>,
-    /// Rejection of every total that the party cannot verify, instead of a warning. Sealed trees
-    /// of edition 5, vertical and payments jobs, and the schemes secagg-plus, elgamal and paillier
+    /// Rejection of every total that the party cannot verify, instead of a warning. Unchecked
+    /// sealed trees, vertical and payments jobs, and the schemes secagg-plus, elgamal and paillier
     /// have no verified totals.
     #[arg(long)]
     require_verified: bool,

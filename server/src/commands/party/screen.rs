@@ -283,8 +283,15 @@ mod tests {
         let job = "format = 2\ntitle = 't'\nmax_parties = 3\nquorum = 3\n[boost.schema]\ntarget = 't'\nclasses = ['0', '1']\n\
                    columns = [{ name = 'x', kind = 'weekday' }]\n";
         let text = request_at(job, "bank-1", &["a", "b"]).text(false);
-        assert!(text.contains("the searcher a and the dealer b together"), "{text}");
-        assert!(!text.contains("rebuild") && !text.contains("are exact"), "{text}");
+        let trust = "The servers check each other, so one that cheats can only stop the job or bias \
+                     its own noise. A party that invents its rows can steer the splits, and rebuild \
+                     the cases of the others from them. Any two of the aggregator, the searcher a \
+                     and the dealer b together can see the histograms.";
+        assert!(text.contains(&format!("\n  trust    {trust}\n")), "{text}");
+        assert!(
+            !text.replace(trust, "").contains("rebuild") && !text.contains("are exact"),
+            "{text}"
+        );
     }
 
     #[test]
