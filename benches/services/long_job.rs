@@ -1,18 +1,15 @@
 //! A job of many rounds over three values, between real services: whether memory and the cost of a round
 //! stay what they were at the start.
 //!
-//! `cargo bench -p quorate-benches --bench long_job -- --measure [ROUNDS]`, with `--json` for one JSON object.
+//! `cargo bench -p quorate-benches --bench services -- long_job --measure [ROUNDS]`, with `--json` for one JSON object.
 //! ROUNDS is 20,000 if it is not given. Without `--measure` a job of a few rounds runs and nothing is
 //! measured. Every sum is checked.
 //!
 //! The services are processes of their own, this program started again as `quorate`, or with `--binary FILE`
 //! that one; the parties run in this one. Stores lie in the folder for temporary files: a memory file system there takes the disk out.
 
-mod service;
-
 use std::fs::read_to_string;
 use std::path::Path;
-use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -23,7 +20,8 @@ use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use quorate_tests::testbed::LoggedService;
 use serde::Serialize;
-use service::{binary, cpu, exit, start_service};
+
+use crate::process::{cpu, start_service};
 
 const PARTIES: u32 = 3;
 
@@ -172,18 +170,11 @@ async fn bench(binary: &Path, rounds: u32, json: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn act(arguments: &[String]) -> anyhow::Result<()> {
-    let Some(binary) = binary(arguments).await? else { return Ok(()) };
+pub(crate) async fn run(binary: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let is = |name: &str| arguments.iter().any(|argument| argument == name);
     if !is("--measure") {
-        return measure(&binary, 8).await.map(drop);
+        return measure(binary, 8).await.map(drop);
     }
     let rounds = arguments.iter().find_map(|text| text.parse().ok()).unwrap_or(20_000);
-    bench(&binary, rounds, is("--json")).await
-}
-
-#[tokio::main]
-async fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    exit(act(&arguments).await)
+    bench(binary, rounds, is("--json")).await
 }

@@ -8,11 +8,10 @@ use quorate_client::api::{JobSpec, SumTable};
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
+use quorate_tests::testbed::LoggedService;
 use quorate_tests::{Bucket, Postgres, balance};
 
-use quorate_tests::testbed::LoggedService;
-
-use super::service::start_service;
+use crate::process::start_service;
 
 const PARTIES: u32 = 3;
 

@@ -1,18 +1,15 @@
 //! An aggregator after years: thousands of ended jobs, and banks that wait for the next one. What it takes then, and how
 //! long a small round does, at the start and at the end.
 //!
-//! `cargo bench -p quorate-benches --bench years -- --measure`, with `--json` for one JSON object, `--jobs N`, `--banks N`
+//! `cargo bench -p quorate-benches --bench services -- years --measure`, with `--json` for one JSON object, `--jobs N`, `--banks N`
 //! and `--seconds N` of waiting. Without `--measure` a few jobs end and nothing is measured.
 //!
 //! Three aggregators share a store in PostgreSQL and S3. They are processes of their own, this program started again as
 //! `quorate`, or with `--binary FILE` that one; the banks ask from this one, as
 //! `quorate party --auto-join --keep-running` does.
 
-mod service;
-mod several;
-
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,10 +18,10 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::transport::{Ask, Transport};
 use quorate_tests::testbed::LoggedService;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use service::{after, binary, cpu, exit};
-use several::Several;
+
+use crate::process::{after, cpu};
+use crate::several::Several;
 
 /// Values of a small round.
 const SMALL: u32 = 12;
@@ -120,20 +117,16 @@ async fn measure(
     Ok(report)
 }
 
-async fn act(arguments: &[String]) -> anyhow::Result<()> {
-    let Some(binary) = binary(arguments).await? else { return Ok(()) };
-    // Stores of all banks, and their connections.
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
+pub(crate) async fn run(binary: &Path, arguments: &[String]) -> anyhow::Result<()> {
     if !arguments.iter().any(|argument| argument == "--measure") {
-        return measure(&binary, (20, 2, 1)).await.map(drop);
+        return measure(binary, (20, 2, 1)).await.map(drop);
     }
     let number = |name: &str, usual: u32| -> anyhow::Result<u32> {
         Ok(after(arguments, name).map_or(Ok(usual), |text| text.parse())?)
     };
     let wanted = (number("--jobs", 10_000)?, number("--banks", 200)?);
     let seconds = u64::from(number("--seconds", 60)?);
-    let report = measure(&binary, (wanted.0, wanted.1, seconds)).await?;
+    let report = measure(binary, (wanted.0, wanted.1, seconds)).await?;
     if arguments.iter().any(|argument| argument == "--json") {
         println!("{report}");
         return Ok(());
@@ -142,10 +135,4 @@ async fn act(arguments: &[String]) -> anyhow::Result<()> {
         println!("{what}: {value}");
     }
     Ok(())
-}
-
-#[tokio::main]
-async fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    exit(act(&arguments).await)
 }

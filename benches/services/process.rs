@@ -1,7 +1,6 @@
 //! Services as processes of their own: the bench started again as `quorate`, or with `--binary FILE` that one.
 
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use anyhow::Context as _;
 use quorate_server::commands::{Cli, run};
@@ -28,17 +27,6 @@ pub(crate) fn cpu(id: u32) -> anyhow::Result<u64> {
     let after_name = stat.rsplit(')').next().unwrap_or_default();
     let ticks = after_name.split_whitespace().skip(11).take(2);
     Ok(ticks.map(str::parse::<u64>).sum::<Result<u64, _>>()?)
-}
-
-/// How a bench ends; says why where it failed.
-pub(crate) fn exit(done: anyhow::Result<()>) -> ExitCode {
-    match done {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
 }
 
 /// What follows an argument.

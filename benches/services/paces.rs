@@ -1,16 +1,13 @@
 //! Nine parties train a network on digits. Three of them take ten times as long, and alone hold two
 //! classes. One job waits for all parties, and the other lets the slow ones skip rounds.
 //!
-//! `cargo bench -p quorate-benches --bench paces -- --measure`, with `--json` for one JSON object. Without `--measure` a few
+//! `cargo bench -p quorate-benches --bench services -- paces --measure`, with `--json` for one JSON object. Without `--measure` a few
 //! rounds run and nothing is measured.
 //!
 //! The services are processes of their own, this program started again as `quorate`, or with `--binary FILE` that one; the
 //! parties run in this one, and take their time by sleeping.
 
-mod service;
-
 use std::path::Path;
-use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
@@ -27,7 +24,8 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
 use serde_json::json;
-use service::{binary, cpu, exit, start_service};
+
+use crate::process::{cpu, start_service};
 
 const PARTIES: u32 = 9;
 const SLOW: u32 = 3;
@@ -143,13 +141,12 @@ async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<serde_json::Value
     }))
 }
 
-async fn act(arguments: &[String]) -> anyhow::Result<()> {
-    let Some(binary) = binary(arguments).await? else { return Ok(()) };
+pub(crate) async fn run(binary: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let is = |name: &str| arguments.iter().any(|argument| argument == name);
     if !is("--measure") {
-        return measure(&binary, 2).await.map(drop);
+        return measure(binary, 2).await.map(drop);
     }
-    let report = measure(&binary, 30).await?;
+    let report = measure(binary, 30).await?;
     if is("--json") {
         println!("{report}");
         return Ok(());
@@ -158,10 +155,4 @@ async fn act(arguments: &[String]) -> anyhow::Result<()> {
         println!("{what}: {value}");
     }
     Ok(())
-}
-
-#[tokio::main]
-async fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    exit(act(&arguments).await)
 }

@@ -1,27 +1,24 @@
 //! Twenty jobs at once at three aggregators that share a store, beside one alone, each held to the same small
 //! part of a core: how much faster three are.
 //!
-//! `cargo bench -p quorate-benches --bench replicas -- --measure`, with `--json` for one JSON object, `--jobs N`,
+//! `cargo bench -p quorate-benches --bench services -- replicas --measure`, with `--json` for one JSON object, `--jobs N`,
 //! and `--share PERCENT` of a core for each. Without `--measure` two jobs run and nothing is measured. Every sum
 //! is checked. Authority, parties, PostgreSQL and the S3 server are held to nothing.
 //!
 //! The services are processes of their own, this program started again as `quorate`, or with `--binary FILE`
 //! that one; the parties run in this one.
 
-mod service;
-mod several;
-
 use std::path::Path;
-use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use quorate_tests::testbed::LoggedService;
-use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
-use service::{after, binary, cpu, exit};
-use several::Several;
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::process::{after, cpu};
+use crate::several::Several;
 
 const DIM: u32 = 20_000;
 const ROUNDS: u32 = 3;
@@ -81,19 +78,15 @@ async fn jobs(binary: &Path, count: usize, jobs: u32, share: Option<f64>) -> any
     Ok(seconds)
 }
 
-async fn act(arguments: &[String]) -> anyhow::Result<()> {
-    let Some(binary) = binary(arguments).await? else { return Ok(()) };
+pub(crate) async fn run(binary: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let is = |name: &str| arguments.iter().any(|argument| argument == name);
-    // Stores of sixty parties, and their connections.
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
     if !is("--measure") {
-        return jobs(&binary, 2, 2, None).await.map(drop);
+        return jobs(binary, 2, 2, None).await.map(drop);
     }
     let number = after(arguments, "--jobs").map_or(Ok(20), |text| text.parse())?;
     let percent: f64 = after(arguments, "--share").map_or(Ok(10.0), |text| text.parse())?;
-    let one = jobs(&binary, 1, number, Some(percent / 100.0)).await?;
-    let three = jobs(&binary, 3, number, Some(percent / 100.0)).await?;
+    let one = jobs(binary, 1, number, Some(percent / 100.0)).await?;
+    let three = jobs(binary, 3, number, Some(percent / 100.0)).await?;
     if is("--json") {
         let report = serde_json::json!({
             "jobs": number, "percent_of_a_core": percent, "one_s": one, "three_s": three, "ratio": one / three,
@@ -106,10 +99,4 @@ async fn act(arguments: &[String]) -> anyhow::Result<()> {
     );
     println!("one aggregator {one:.1} s, three {three:.1} s: {:.2} times as fast", one / three);
     Ok(())
-}
-
-#[tokio::main]
-async fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    exit(act(&arguments).await)
 }
