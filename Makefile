@@ -25,13 +25,18 @@ FUZZ_SECONDS ?= 60
 PEERS_ARGS ?=
 TFHE := --manifest-path tfhe/Cargo.toml --target-dir target --locked
 BOUND := --manifest-path benches/bound/Cargo.toml --target-dir target --locked
+OWN_SCHEME := --manifest-path lab/example/Cargo.toml --target-dir target --locked --config profile.dev.debug=false \
+	--config profile.dev.debug-assertions=false --config 'profile.dev.lto="off"'
 
 # The program without what takes minutes to compile and no demo needs. Most of the workspace resolves features, so that
-# `make test` finds the dependencies compiled; the Python crate would switch `workbooks` on.
-LEAN := --workspace --exclude quorate-python --bin quorate --no-default-features --locked
+# `make test` finds the libraries compiled. The Python crate would switch `workbooks` on, and the simulator the mutants.
+LEAN := --workspace --exclude quorate-python --exclude quorate-simulation --no-default-features
 STEP := scripts/step.sh
 # Always the whole workspace, so that nothing is compiled twice: selecting a package with -p would resolve other features.
-TEST := $(CARGO) test --workspace --locked
+TEST := $(CARGO) test --workspace --locked --no-fail-fast
+# nextest overlaps the test programs, and times each test. It runs no examples of the documentation.
+HAS_NEXTEST = $(shell PATH="$(PATH)" $(CARGO) nextest --version 2>/dev/null)
+NEXTEST = $(CARGO) nextest run --workspace --locked --test-threads $(RUST_TEST_THREADS)
 # The modules of tests that `make test` leaves out: those that need other programs, and the long sweeps.
 SECOND_TIER := external:: long::
 CORES := $(shell getconf _NPROCESSORS_ONLN)
@@ -56,7 +61,7 @@ help:
 	@echo "make bench-peers   the mean of long vectors beside Flower, SecAgg+, CKKS and Paillier"
 	@echo "make recipes three banks unlearn, train and align language models; see client-sdk/python/recipes"
 	@echo "make text-models DATA=FOLDER   three banks train text models and attack them"
-	@echo "make soak    the simulation and the crash tests for much longer"
+	@echo "make soak    all tests in Rust with a new seed, the longest sweeps, and tfhe (SEED=N repeats a run)"
 	@echo "make drills  loss, rollback, removal and wrong clocks, as an operator rehearses them"
 	@echo "make chart   installs and upgrades of the chart against a real API server (micromamba)"
 	@echo "make upgrade EARLIER=COMMIT   services and banks of an earlier version get this one while jobs run, and go back"
@@ -82,9 +87,9 @@ setup-dev:
 # The second opinion runs outside the binary and shares no code with it: a script trains pooled logistic regression on
 # the same fold, and check_demo.py compares.
 demo: setup
-	@echo "Compiling the services: about six minutes on two cores the first time, seconds after that."
+	@echo "Compiling the services: some minutes the first time, seconds after that."
 	@echo "Then five banks train a model together, and a script checks it: half a minute."
-	$(CARGO) build $(LEAN)
+	$(CARGO) build --locked $(LEAN) --bin quorate
 	$(BUILT)/quorate demo --check $(DEMO_ARGS)
 	$(PYTHON) scripts/check_demo.py --out $(DEMO_OUT)
 
@@ -100,13 +105,14 @@ lint: setup-lint
 	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
 	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
 # The programs as they are built alone, because the workspace can hide a missing feature.
-	$(CARGO) clippy $(LEAN) -- -D warnings
+	$(CARGO) clippy --locked -p quorate-server --no-default-features -- -D warnings
 	$(CARGO) check --locked -p quorate-server
 	$(CARGO) check --locked -p quorate-authority
 
 test: setup
-	@echo "Compiling and running the tests: about 21 minutes on two cores the first time, after make demo."
-	@$(STEP) "tests in Rust" $(TEST) -- $(SECOND_TIER:%=--skip %)
+	@echo "Compiling and running the tests. The README says how long the first run takes."
+	@$(STEP) "tests in Rust" $(if $(HAS_NEXTEST),$(NEXTEST),$(TEST)) --tests -- $(SECOND_TIER:%=--skip %)
+	@$(STEP) "examples of the documentation" $(TEST) --doc
 	@$(STEP) --report
 
 # These packages alone need few dependencies, which are compiled once more.
@@ -118,7 +124,7 @@ test-all: test test-rest test-python checks tfhe
 	@$(STEP) --report
 
 test-rest: setup-dev
-	@$(STEP) "other programs and long sweeps" $(TEST) --lib --test commands --test protocols --test compatibility -- $(SECOND_TIER)
+	@$(STEP) "other programs and long sweeps" $(TEST) --tests -- $(SECOND_TIER)
 	@$(STEP) "deployments and opendp" $(TEST) --test deployment --test opendp -- --skip replicas::
 # These move long vectors and hardly wait: more of them than cores would look like jobs that hang.
 	@$(STEP) "several aggregators" $(TEST) --test deployment -- replicas:: --test-threads $(CORES)
@@ -132,7 +138,7 @@ test-python: setup-dev
 checks: setup-lint
 	@$(STEP) "lints" $(MAKE) lint
 	@$(STEP) "documents" $(CARGO) doc --workspace --no-deps --locked
-	@$(STEP) "a scheme of one's own" env CARGO_TARGET_DIR=target/own $(CARGO) test --locked --manifest-path lab/example/Cargo.toml
+	@$(STEP) "a scheme of one's own" $(CARGO) test $(OWN_SCHEME)
 	@$(STEP) "security of the lattice sets" $(PYTHON) scripts/lattice.py
 	@$(STEP) "graphs of pairwise masks" $(PYTHON) scripts/graph.py
 	@$(STEP) "second opinion" $(PYTHON) scripts/check_demo.py --self-test
@@ -190,9 +196,14 @@ bench: setup
 	target/release/quorate bench sum --scheme elgamal --parties 10 --dim 10000 --bits 20 --json
 	target/release/quorate bench vertical --rows 100000 --json
 
-soak: setup-dev
-	QUORATE_SIM_SEEDS=$${QUORATE_SIM_SEEDS:-100000} QUORATE_CRASH_JOBS=$${QUORATE_CRASH_JOBS:-500} \
-		$(TEST) --release -- --include-ignored
+soak: SEED := $(shell echo $$RANDOM)
+# Ignored tests that write fixtures, or need an earlier program.
+soak: CHORES := released::make seeds_of_the_fuzzers another_version newer_version
+soak: setup-dev tfhe
+	@echo "To repeat this run: make soak SEED=$(SEED)"
+	export QUORATE_TEST_SEED=$(SEED) QUORATE_CRASH_SEED=$${QUORATE_CRASH_SEED:-$(SEED)} PROPTEST_RNG_SEED=$(SEED) \
+		QUORATE_SIM_SEEDS=$${QUORATE_SIM_SEEDS:-100000} QUORATE_CRASH_JOBS=$${QUORATE_CRASH_JOBS:-500}; \
+		$(TEST) --release --lib --test '*' -- --include-ignored $(CHORES:%=--skip %)
 
 mutant: setup
 	QUORATE_MUTANT=$(CHECK) $(TEST) --test protocols attacks::
@@ -210,7 +221,7 @@ chart: setup-dev
 	$(PYTHON) scripts/chart.py
 
 # The earlier program is built in a folder of its own, as the tests' own program is.
-upgrade: EARLIER ?= c04b42b
+upgrade: EARLIER ?= 4c979520
 upgrade: OLD := $(abspath $(or $(CARGO_TARGET_DIR),target))/earlier
 upgrade: setup-dev
 	@test -d $(OLD)/source || git worktree add --detach $(OLD)/source $(EARLIER)

@@ -24,6 +24,7 @@ case " $* " in
         command -v faketime >/dev/null || missing+=(faketime)
         command -v openssl >/dev/null || missing+=(openssl)
         command -v chromedriver >/dev/null || missing+=(chromium-driver)
+        command -v systemd-analyze >/dev/null || missing+=(systemd)
         command -v buildah >/dev/null || missing+=(buildah)
         compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || missing+=(postgresql)
         [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)

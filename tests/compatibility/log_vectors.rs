@@ -15,16 +15,16 @@ use quorate_protocols::tlog::note::{CheckpointNote, NoteKey};
 use quorate_protocols::tlog::tiles::{TilePath, decode_bundle, encode_bundle};
 use quorate_protocols::tlog::tree::{LogTree, TreeNodes as _, is_consistent, is_included};
 use quorate_protocols::wire::Name;
-use quorate_tests::unchecked;
+use quorate_tests::report_absent;
 use serde_json::Value;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/data/tlog");
 
-/// Returns whether the vectors are present. In CI, missing vectors fail the test.
+/// Returns whether the vectors are present, and otherwise reports their absence.
 fn has_vectors() -> bool {
     let is_present = Path::new(FOLDER).is_dir();
     if !is_present {
-        unchecked("public vectors of the log", "../shared/data/tlog is missing");
+        report_absent("public vectors of the log", "../shared/data/tlog is missing");
     }
     is_present
 }
