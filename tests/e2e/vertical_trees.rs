@@ -86,63 +86,74 @@ fn by_row(holder: &VerticalTreesFinished, first: usize) -> Vec<(usize, f64)> {
 #[test]
 fn trees_survive_restarts_and_score_the_same_rows_alike_later() -> Result<()> {
     run_alone(async {
-        let (mut world, plan) = (Deployment::start().await?, plan(3));
-        let job = create(&world, &plan).await?;
-        let mut running = Vec::new();
-        for party in 0..3 {
-            running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
-        }
-        for (opened, victim) in [(2, 1), (4, 0)] {
-            until(async || world.status(job).await.is_ok_and(|status| status.opened >= opened))
-                .await?;
-            let task = running.remove(victim);
-            task.abort();
-            let _ = task.await;
-            if victim == 0 {
-                world.aggregator.restart().await?;
-            } else {
-                world.authorities[1].restart().await?;
-            }
-            running.insert(
-                victim,
-                start(&world, job, (victim, table(&plan, victim, 0)?), true).await?,
-            );
-        }
-        let ended = end(running).await?;
-        assert_eq!(ended.iter().map(|own| own.part.trees.len()).collect::<Vec<_>>(), [4, 4, 4]);
-        let scores = by_row(&ended[0], 0);
-        let (values, truth): (Vec<f64>, Vec<bool>) =
-            scores.iter().map(|(row, score)| (*score, plan.classes[*row] == 1)).unzip();
-        assert!(scores.len() == 100 && auc(&values, &truth) > 0.88, "AUC {}", auc(&values, &truth));
-        // The other parties' Shapley values add up to the score that the label holder has opened. Each party rounds by up to 1/512.
-        let reasons =
-            [ended[1].reasons(&table(&plan, 1, 0)?)?, ended[2].reasons(&table(&plan, 2, 0)?)?];
-        for (place, opened) in ended[0].others.iter().enumerate() {
-            let sum: f64 = reasons.iter().flat_map(|own| &own.rows[place]).sum();
-            assert!((sum - opened).abs() < 1.0 / 256.0 + 1e-6, "{sum}, {opened}");
-        }
-
-        // A later job needs the trees, but no row of the training.
-        for party in ["party-0", "party-1", "party-2"] {
-            world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
-            assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
-        }
-        let later = TreePlan {
-            trees: VerticalTrees { trees_of: Some(job.into()), ..plan.trees },
-            ..plan.clone()
-        };
-        let job = create(&world, &later).await?;
-        let mut running = Vec::new();
-        for party in 0..3 {
-            running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), true).await?);
-        }
-        let holder = end(running).await?.remove(0);
-        assert_eq!(by_row(&holder, LABELLED), scores);
-        // The result alone suffices for the model file, so no request follows the last model.
-        assert_eq!(holder.part.document(&holder.manifest)?["job"], Hex32::from(job).to_string());
-        assert_eq!(world.status(job).await?.opened, 1);
+        let area = restart_and_score().await?;
+        assert!(area > 0.88, "AUC {area}");
         Ok(())
     })
+}
+
+mod long {
+    /// A test's seed would hide a restarted role that derives other secrets.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn trees_with_secret_noise_survive_restarts() -> anyhow::Result<()> {
+        super::restart_and_score().await.map(drop)
+    }
+}
+
+/// Trains through restarts, scores the same rows in a later job, and returns their AUC.
+async fn restart_and_score() -> Result<f64> {
+    let (mut world, plan) = (Deployment::start().await?, plan(3));
+    let job = create(&world, &plan).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, 0)?), true).await?);
+    }
+    for (opened, victim) in [(2, 1), (4, 0)] {
+        until(async || world.status(job).await.is_ok_and(|status| status.opened >= opened)).await?;
+        let task = running.remove(victim);
+        task.abort();
+        let _ = task.await;
+        if victim == 0 {
+            world.aggregator.restart().await?;
+        } else {
+            world.authorities[1].restart().await?;
+        }
+        running.insert(victim, start(&world, job, (victim, table(&plan, victim, 0)?), true).await?);
+    }
+    let ended = end(running).await?;
+    assert_eq!(ended.iter().map(|own| own.part.trees.len()).collect::<Vec<_>>(), [4, 4, 4]);
+    let scores = by_row(&ended[0], 0);
+    let (values, truth): (Vec<f64>, Vec<bool>) =
+        scores.iter().map(|(row, score)| (*score, plan.classes[*row] == 1)).unzip();
+    assert_eq!(scores.len(), 100);
+    // The other parties' Shapley values add up to the score that the label holder has opened. Each party rounds by up to 1/512.
+    let reasons =
+        [ended[1].reasons(&table(&plan, 1, 0)?)?, ended[2].reasons(&table(&plan, 2, 0)?)?];
+    for (place, opened) in ended[0].others.iter().enumerate() {
+        let sum: f64 = reasons.iter().flat_map(|own| &own.rows[place]).sum();
+        assert!((sum - opened).abs() < 1.0 / 256.0 + 1e-6, "{sum}, {opened}");
+    }
+
+    // A later job needs the trees, but no row of the training.
+    for party in ["party-0", "party-1", "party-2"] {
+        world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
+        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+    }
+    let later = TreePlan {
+        trees: VerticalTrees { trees_of: Some(job.into()), ..plan.trees },
+        ..plan.clone()
+    };
+    let job = create(&world, &later).await?;
+    let mut running = Vec::new();
+    for party in 0..3 {
+        running.push(start(&world, job, (party, table(&plan, party, LABELLED)?), true).await?);
+    }
+    let holder = end(running).await?.remove(0);
+    assert_eq!(by_row(&holder, LABELLED), scores);
+    // The result alone suffices for the model file, so no request follows the last model.
+    assert_eq!(holder.part.document(&holder.manifest)?["job"], Hex32::from(job).to_string());
+    assert_eq!(world.status(job).await?.opened, 1);
+    Ok(auc(&values, &truth))
 }
 
 #[tokio::test(flavor = "multi_thread")]
