@@ -16,6 +16,7 @@ use quorate_client::learn::data::Dataset;
 use quorate_client::learn::sweep::Setting;
 use quorate_client::table::ReadOptions;
 use quorate_crypto::merkle::Hash;
+use quorate_crypto::schemes::by_name;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, TreeSpec, Workload};
@@ -203,7 +204,7 @@ async fn run_to_the_end(options: &ThresholdOptions) -> anyhow::Result<()> {
          {COLLUDERS} colluder and one curious party"
     );
     ensure!(options.seeds > 0, "--seeds must be at least 1");
-    let schemes = schemes(options)?;
+    let schemes = keep_built(schemes(options)?, |name| by_name(name).is_some())?;
     let (usual, ..) = options.model.defaults();
     let input = InputTable::find(options.data.as_deref(), usual, options.seed, &options.reading)?;
     let mut source = LearningSource::of(input, options.target.as_deref(), &options.categorical)?;
@@ -267,6 +268,37 @@ fn schemes(options: &ThresholdOptions) -> anyhow::Result<Vec<&'static str>> {
     })?])
 }
 
+/// Drops the schemes that this program lacks: `make demo` and the wheel have no Paillier.
+fn keep_built(
+    mut schemes: Vec<&'static str>,
+    is_built: fn(&str) -> bool,
+) -> anyhow::Result<Vec<&'static str>> {
+    let wanted = schemes.join(" or ");
+    schemes.retain(|name| is_built(name));
+    ensure!(
+        !schemes.is_empty(),
+        "this program was built without {wanted}; pass `--model id3 --scheme elgamal`, or install the \
+         whole program with `cargo install --locked --path server`"
+    );
+    Ok(schemes)
+}
+
 // The names in released versions.
 #[doc(hidden)]
 pub use self::{ThresholdDemoModel as Model, ThresholdOptions as Options};
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_without_paillier_runs_elgamal_or_says_so_at_once() {
+        let keep = |model: ThresholdDemoModel| {
+            keep_built(model.schemes().to_vec(), |name| name != "paillier")
+        };
+        assert_eq!(keep(ThresholdDemoModel::Id3).unwrap(), ["elgamal"]);
+        let error = keep(ThresholdDemoModel::Svm).unwrap_err().to_string();
+        assert!(error.starts_with("this program was built without paillier; pass"), "{error}");
+        assert_eq!(keep_built(RUNS.to_vec(), |_| true).unwrap(), RUNS);
+    }
+}
