@@ -18,14 +18,9 @@ fn write_job(world: &ProcessDeployment, epsilon: u32) -> &'static str {
 fn jobs_spend_their_own_epsilon_until_the_remembered_limit() {
     let mut world = ProcessDeployment::start_as(&["--max-epsilon", "6", "--any-data-set"], &[]);
     let data = world.write("d.csv", "1,2,3\n4,5,6\n");
-    for _ in 0..2 {
+    for seed in ["first", "second"] {
         let job = world.run(write_job(&world, 2));
-        let flags = ["--job", job.trim()];
-        for (name, mut party) in
-            ["a", "b", "c"].map(|name| (name, world.spawn(name, &data, &flags)))
-        {
-            assert!(party.ends(), "{}", world.log(name));
-        }
+        world.finish_noisy_job(job.trim(), ["a", "b", "c"], &data, seed);
     }
     let budget: Value =
         serde_json::from_str(&world.run("party budget --store a --limit 3.5 --json")).unwrap();

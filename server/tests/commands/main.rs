@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use quorate_tests::testbed::{
-    ChildProcess, PATIENCE, Testbed, fetch, isolated_command, text, wait_until,
+    ChildProcess, NOISE_SEED, PATIENCE, Testbed, fetch, isolated_command, text, wait_until,
 };
 use serde_json::Value;
 
@@ -152,6 +152,20 @@ impl ProcessDeployment {
         ChildProcess::start(&mut self.party(name, data, more), &self.log_path(name))
     }
 
+    /// Runs a job to its end. Each job over the same data needs its own `seed`, because a party sends no values twice.
+    fn finish_noisy_job(&self, job: &str, names: [&str; 3], data: &Path, seed: &str) {
+        let parties = names.map(|name| {
+            let mut party = self.party(name, data, &["--job", job]);
+            ChildProcess::start(
+                party.env(NOISE_SEED, seed),
+                &self.write(&format!("{name}.log"), ""),
+            )
+        });
+        for (name, mut party) in names.into_iter().zip(parties) {
+            assert!(party.ends(), "{}", self.log(name));
+        }
+    }
+
     fn said(&self, name: &str, what: &str) -> bool {
         self.log(name).contains(what)
     }
@@ -186,7 +200,10 @@ fn an_address_that_cannot_work_is_refused_with_one_that_can() {
 fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
     let world = ProcessDeployment::start();
     let good = world.write("good.csv", "1,2,3\n4,5,6\n");
-    let job = world.create("two rounds", 3, 2);
+    // The job can spare those who leave, and never reaches its quorum.
+    let keys = "title = 'two rounds'\nmax_parties = 5\nquorum = 3";
+    world.write("job.toml", &format!("{keys}\n[sum]\ndim = 3\nrounds = 2\nmax_abs = 1000\n"));
+    let job = world.run("job create job.toml").trim().to_owned();
     // Its job by the beginning of the id.
     let short = ["--job", &job[..12]];
     for (file, what) in [("1,2,3\n", "has 1 lines"), ("1,2,3\n4,5\n", "line 2 has 2 values")] {

@@ -38,11 +38,7 @@ fn run_shell(world: &ProcessDeployment, script: &str) -> String {
 pub(super) fn run_job(world: &ProcessDeployment, title: &str) -> String {
     let (job, data) =
         (world.create_sum(title, 3, NOISE), world.write("data.csv", "1,2,3\n4,5,6\n"));
-    let banks = ["bank-1", "bank-2", "bank-3"]
-        .map(|name| (name, world.spawn(name, &data, &["--job", &job])));
-    for (name, mut bank) in banks {
-        assert!(bank.ends(), "{}", world.log(name));
-    }
+    world.finish_noisy_job(&job, ["bank-1", "bank-2", "bank-3"], &data, title);
     job
 }
 
