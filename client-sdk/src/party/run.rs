@@ -26,9 +26,10 @@ use super::records::MACHINE;
 use super::sums::AcceptedResults;
 use super::training::TrainerSlot;
 use super::{Compiled, Finished, PartyCore, PartyError, PartyEvent, fetch_package, tables};
-use crate::api::{Hex32, JobStatus, MAX_WAIT_MS};
+use crate::api::{Hex32, JobStatus, MAX_WAIT_MS, PartyView};
 use crate::host::Host;
 use crate::store::Batch;
+use crate::table_memory::TableMemory;
 use crate::trainer::LocalTraining;
 use crate::transport::CallError;
 
@@ -99,18 +100,14 @@ impl<'a> JobRun<'a> {
     }
 
     /// Takes part until the job ends.
+    ///
+    /// Without optimisation, each `await` here keeps about 30 kB of stack during all deeper calls. So longer
+    /// steps have their own functions, or a party would overflow the 2 MiB of a thread.
     pub(super) async fn until_end(
         &mut self,
         trainer: Box<dyn LocalTraining>,
     ) -> Result<Finished, PartyError> {
-        self.job.load_tag_key().await?;
-        self.job.check_stored_totals().await?;
-        self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
-        let memory = self.job.party.memory(&self.job.manifest).await?;
-        let mut training = TrainerSlot::new(trainer, memory.clone());
-        if memory.as_ref().is_some_and(|memory| memory.is_resumed) {
-            training.check_rows(&self.job.manifest).await?;
-        }
+        let (mut training, memory) = self.prepare(trainer).await?;
         let (mut known, mut busy, mut seen) = (None, true, Instant::now());
         let quick = if self.job.manifest.trims_vectors() { QUICK_TREES } else { QUICK };
         loop {
@@ -151,73 +148,105 @@ impl<'a> JobRun<'a> {
                 self.contributor.held = HeldVectors::default();
             }
             if let Some(outcome) = view.outcome {
-                if outcome == Outcome::Done {
-                    Box::pin(self.results.check_done(&mut self.job)).await?;
-                }
-                // A job can fail because this party's owner has not agreed to be seen alone.
-                if outcome != Outcome::Cancelled {
-                    if let Some(memory) = &memory {
-                        self.job.check_change(memory).await?;
-                    }
-                    self.job.check_left_out().await?;
-                }
-                let rounds = self.job.machine.next_round();
-                self.job.warn_of_same_table(&outcome);
-                self.sweep().await?;
-                self.results.confirm_results(&mut self.job).await?;
-                if outcome == Outcome::Done {
-                    self.job
-                        .party
-                        .remember_sealed_model(&self.job.manifest, &self.results.model)
-                        .await?;
-                    if self.job.manifest.workload.holds_out() {
-                        let why =
-                            "training a model on our own rows alone, for comparison".to_owned();
-                        self.job.party.report(&PartyEvent::Waiting { why });
-                    }
-                    let judged = training.judge(&self.job.manifest, &self.results.model).await;
-                    judged.iter().for_each(|event| self.job.party.report(event));
-                }
-                self.job.party.report(&PartyEvent::Finished {
-                    outcome: (&outcome).into(),
-                    rounds,
-                    state: self.job.machine.result_hash().into(),
-                });
-                return Ok(Finished { outcome, rounds, model: Arc::clone(&self.results.model) });
+                return self.finish(outcome, training, memory.as_ref()).await;
             }
-            if self.results.has_signed_model {
-                let why = "the aggregator continues a job whose final model it has signed";
-                return Err(Rejection::new(Code::WrongState, why).into());
-            }
-            if let Some(transcript) = view.key {
-                self.job.take_key(transcript).await?;
-            }
-            known = match &view.open {
-                Some(open) => Some(
-                    self.contributor
-                        .take_open(&mut self.job, (open, &self.results.model))
-                        .await?
-                        .into(),
-                ),
-                None => {
-                    self.contributor.close();
-                    None
-                }
-            };
-            let is_retry = self.job.machine.undecided().is_some_and(|(_, attempt)| attempt > 0);
-            if let Some(memory) = memory.as_ref().filter(|_| is_retry) {
-                self.job.check_change(memory).await?;
-            }
-            if let Some(ask) = view.share {
-                self.holder.take_share(&mut self.job, ask).await?;
-            }
-            // Whoever missed an attempt is not invited to the next, until it asks again.
-            if !self.contributor.is_invited() && self.job.machine.earlier().is_none() {
-                self.job.check_left_out().await?;
-                self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
-            }
+            known = self.take_view(view, memory.as_ref()).await?;
             busy = self.work_on(&mut training, known.map(Label::from), seen).await?;
         }
+    }
+
+    /// Checks what is stored of the job, and asks to be invited.
+    async fn prepare(
+        &mut self,
+        trainer: Box<dyn LocalTraining>,
+    ) -> Result<(TrainerSlot, Option<TableMemory>), PartyError> {
+        self.job.load_tag_key().await?;
+        self.job.check_stored_totals().await?;
+        self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
+        let memory = self.job.party.memory(&self.job.manifest).await?;
+        let mut training = TrainerSlot::new(trainer, memory.clone());
+        if memory.as_ref().is_some_and(|memory| memory.is_resumed) {
+            training.check_rows(&self.job.manifest).await?;
+        }
+        Ok((training, memory))
+    }
+
+    /// Takes the key, the opening and the question of a running job. Returns the open label.
+    async fn take_view(
+        &mut self,
+        view: PartyView,
+        memory: Option<&TableMemory>,
+    ) -> Result<Option<Hex32>, PartyError> {
+        if self.results.has_signed_model {
+            let why = "the aggregator continues a job whose final model it has signed";
+            return Err(Rejection::new(Code::WrongState, why).into());
+        }
+        if let Some(transcript) = view.key {
+            self.job.take_key(transcript).await?;
+        }
+        let known = match &view.open {
+            Some(open) => Some(
+                self.contributor
+                    .take_open(&mut self.job, (open, &self.results.model))
+                    .await?
+                    .into(),
+            ),
+            None => {
+                self.contributor.close();
+                None
+            }
+        };
+        let is_retry = self.job.machine.undecided().is_some_and(|(_, attempt)| attempt > 0);
+        if let Some(memory) = memory.filter(|_| is_retry) {
+            self.job.check_change(memory).await?;
+        }
+        if let Some(ask) = view.share {
+            self.holder.take_share(&mut self.job, ask).await?;
+        }
+        // Whoever missed an attempt is not invited to the next, until it asks again.
+        if !self.contributor.is_invited() && self.job.machine.earlier().is_none() {
+            self.job.check_left_out().await?;
+            self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
+        }
+        Ok(known)
+    }
+
+    /// Checks how the job ended, erases what it no longer needs, and reports the end.
+    async fn finish(
+        &mut self,
+        outcome: Outcome,
+        mut training: TrainerSlot,
+        memory: Option<&TableMemory>,
+    ) -> Result<Finished, PartyError> {
+        if outcome == Outcome::Done {
+            Box::pin(self.results.check_done(&mut self.job)).await?;
+        }
+        // A job can fail because this party's owner has not agreed to be seen alone.
+        if outcome != Outcome::Cancelled {
+            if let Some(memory) = memory {
+                self.job.check_change(memory).await?;
+            }
+            self.job.check_left_out().await?;
+        }
+        let rounds = self.job.machine.next_round();
+        self.job.warn_of_same_table(&outcome);
+        self.sweep().await?;
+        self.results.confirm_results(&mut self.job).await?;
+        if outcome == Outcome::Done {
+            self.job.party.remember_sealed_model(&self.job.manifest, &self.results.model).await?;
+            if self.job.manifest.workload.holds_out() {
+                let why = "training a model on our own rows alone, for comparison".to_owned();
+                self.job.party.report(&PartyEvent::Waiting { why });
+            }
+            let judged = training.judge(&self.job.manifest, &self.results.model).await;
+            judged.iter().for_each(|event| self.job.party.report(event));
+        }
+        self.job.party.report(&PartyEvent::Finished {
+            outcome: (&outcome).into(),
+            rounds,
+            state: self.job.machine.result_hash().into(),
+        });
+        Ok(Finished { outcome, rounds, model: Arc::clone(&self.results.model) })
     }
 
     /// Returns how the job ended in place of a rejection: a job that ended before this party joined shows it no view.
@@ -281,17 +310,10 @@ impl<'a> JobRun<'a> {
                     self.contributor.seal(&mut self.job, round, label, nonce, &plaintext).await?;
                     true
                 }
-                Output::Send { message, .. } => match message {
-                    Message::KeyPost(_) => self.job.send_key_post(&message).await?,
-                    Message::Partial(partial, _) => self.job.send_partial(partial).await?,
-                    Message::ShareRefused(refused) => self.job.send_share_refused(refused).await?,
-                    Message::Promise(promise) => self.job.send_promise(promise).await?,
-                    Message::Submit(header) if entered => {
-                        self.contributor.submit(&mut self.job, &header, &self.results.model).await?
-                    }
-                    Message::Summed(_) => self.job.send_summed(&message).await?,
-                    _ => false,
-                },
+                Output::Send { message: Message::Submit(header), .. } if entered => {
+                    self.contributor.submit(&mut self.job, &header, &self.results.model).await?
+                }
+                Output::Send { message, .. } => self.send(message).await?,
                 _ => false,
             };
             if more {
@@ -299,6 +321,18 @@ impl<'a> JobRun<'a> {
             }
         }
         Ok(false)
+    }
+
+    /// Sends any message but an upload; says whether there may be more.
+    async fn send(&mut self, message: Message) -> Result<bool, PartyError> {
+        match message {
+            Message::KeyPost(_) => self.job.send_key_post(&message).await,
+            Message::Partial(partial, _) => self.job.send_partial(partial).await,
+            Message::ShareRefused(refused) => self.job.send_share_refused(refused).await,
+            Message::Promise(promise) => self.job.send_promise(promise).await,
+            Message::Summed(_) => self.job.send_summed(&message).await,
+            _ => Ok(false),
+        }
     }
 
     /// Erases what belongs to the round under way, and the share of the key, when the job is over.
