@@ -16,6 +16,8 @@ RELEASED=4c979520
 SCRIPTS=("$HERE"/{scripts/chart,server/deb/test_sbom}.py)
 # Without stored bytecode every process compiles its imports again, and on a busy machine Ray gives up waiting for its agent.
 unset PYTHONDONTWRITEBYTECODE
+# Ray would run its workers at a low priority, and they would starve beside other tests.
+export RAY_worker_niceness=0
 # As in the testbed. The wheel of a release has no such switch.
 export QUORATE_NOISE_SEED=${QUORATE_TEST_SEED:-1}
 

@@ -1,6 +1,7 @@
 """Shared risk tables, and the example that uses them."""
 
 import importlib.util
+import os
 from pathlib import Path
 
 import numpy as np
@@ -9,7 +10,7 @@ import polars as pl
 import pytest
 
 import quorate_client as quorate
-from quorate_client import binary
+from quorate_client import binary, risk
 
 pytestmark = pytest.mark.filterwarnings("ignore")
 COLUMNS = {"key": "terminal", "time": "time", "target": "fraud"}
@@ -19,6 +20,24 @@ COLUMNS = {"key": "terminal", "time": "time", "target": "fraud"}
 def q():
     with quorate.local(parties=3) as services:
         yield services
+
+
+@pytest.fixture(autouse=True)
+def seed_each_table(monkeypatch):
+    """Gives each table its own noise and cells, and the same ones in every run."""
+    seed, numbers = os.environ.get("QUORATE_NOISE_SEED"), {}
+    count_risk, hash_keys = quorate.count_risk, risk._hash_keys
+
+    def count_seeded(*arguments, period, **columns):
+        monkeypatch.setenv("QUORATE_NOISE_SEED", f"{seed}/{period}")
+        return count_risk(*arguments, period=period, **columns)
+
+    def hash_seeded(job, keys, cells):
+        # A job's id is random.
+        return hash_keys(f"{numbers.setdefault(job, len(numbers)):064x}", keys, cells)
+
+    monkeypatch.setattr(quorate, "count_risk", count_seeded)
+    monkeypatch.setattr(risk, "_hash_keys", hash_seeded)
 
 
 def count(q, period, tables, *, label_days=7, parties=None, **columns):
@@ -97,7 +116,7 @@ def test_a_strict_party_charges_the_period_and_counts_only_what_its_owner_names(
         strict.open(q.create(trees)).fit(labelled)
 
 
-def test_the_example_gains_by_the_risk_table_and_by_own_columns(monkeypatch):
+def test_the_example_gains_by_the_risk_table_and_by_own_columns():
     file = Path(__file__).parents[3] / "docs" / "examples" / "payments_to_alerts.py"
     spec = importlib.util.spec_from_file_location("payments_to_alerts", file)
     example = importlib.util.module_from_spec(spec)
