@@ -34,11 +34,12 @@ LEAN := --workspace --exclude quorate-python --exclude quorate-simulation --no-d
 STEP := scripts/step.sh
 # Always the whole workspace, so that nothing is compiled twice: selecting a package with -p would resolve other features.
 TEST := $(CARGO) test --workspace --locked --no-fail-fast
-# nextest overlaps the test programs, and times each test. It runs no examples of the documentation.
-HAS_NEXTEST = $(shell PATH="$(PATH)" $(CARGO) nextest --version 2>/dev/null)
+# nextest overlaps the test programs, and times each test. It gives each test a process, so unit tests and simulations,
+# which share expensive keys, stay with cargo.
 NEXTEST = $(CARGO) nextest run --workspace --locked --test-threads $(RUST_TEST_THREADS)
 # The modules of tests that `make test` leaves out: those that need other programs, and the long sweeps.
 SECOND_TIER := external:: long::
+FIRST_TIER := $(SECOND_TIER:%=--skip %)
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Tests that start services mostly wait.
 export RUST_TEST_THREADS ?= $(shell echo $$((2 * $(CORES))))
@@ -111,14 +112,19 @@ lint: setup-lint
 
 test: setup
 	@echo "Compiling and running the tests. The README says how long the first run takes."
-	@$(STEP) "tests in Rust" $(if $(HAS_NEXTEST),$(NEXTEST),$(TEST)) --tests -- $(SECOND_TIER:%=--skip %)
+	@if $(CARGO) nextest --version >/dev/null 2>&1; then \
+		failed=0; \
+		$(STEP) "unit tests and simulations" $(TEST) --lib --test protocols -- $(FIRST_TIER) || failed=$$?; \
+		$(STEP) "services and commands" $(NEXTEST) --tests -E 'not (kind(lib) | binary(=protocols))' -- $(FIRST_TIER); \
+		exit $$failed; \
+	else $(STEP) "tests in Rust" $(TEST) --tests -- $(FIRST_TIER); fi
 	@$(STEP) "examples of the documentation" $(TEST) --doc
 	@$(STEP) --report
 
 # These packages alone need few dependencies, which are compiled once more.
 test-core: setup
 	@echo "Schemes, state machines, attacks and mutants. This omits tables, models, stores, services, commands and long sweeps."
-	CARGO_INCREMENTAL=1 $(CARGO) test --locked -p quorate-crypto -p quorate-protocols -p quorate-simulation -- $(SECOND_TIER:%=--skip %)
+	CARGO_INCREMENTAL=1 $(CARGO) test --locked -p quorate-crypto -p quorate-protocols -p quorate-simulation -- $(FIRST_TIER)
 
 test-all: test test-rest test-python checks tfhe
 	@$(STEP) --report

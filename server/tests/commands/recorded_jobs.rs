@@ -115,10 +115,10 @@ fn list_files() -> Vec<(String, String)> {
 }
 
 /// Returns a line for each job: entrance, job, services, manifest, and the command's request.
-fn record() -> Vec<String> {
+fn record(chosen: &[RecordedServices]) -> Vec<String> {
     let (runtime, folder) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
     let (file, mut lines) = (folder.path().join("job.toml"), Vec::new());
-    for services in SERVICES {
+    for &services in chosen {
         let aggregator = Recorder::start(&runtime, services);
         let mut add = |entrance: &str, job: &str, request: Option<String>| {
             let manifest = request.as_deref().map(|request| hash_manifest(request, services));
@@ -148,14 +148,29 @@ fn record() -> Vec<String> {
 }
 
 #[test]
-fn every_entrance_yields_the_recorded_requests_and_manifests() {
-    let found = record();
-    if std::env::var_os("QUORATE_BLESS").is_some() {
-        std::fs::write(locate("recorded.tsv"), found.join("\n") + "\n").unwrap();
-    }
+fn every_entrance_yields_the_records_of_the_newest_services() {
+    let [.., newest] = SERVICES;
     let recorded = read("recorded.tsv");
-    assert_eq!(found.len(), recorded.lines().count());
-    let changed = found.iter().zip(recorded.lines()).filter(|(found, recorded)| found != recorded);
+    let lines = recorded.lines().filter(|line| line.split('\t').nth(2) == Some(newest.name));
+    compare(&record(&[newest]), &Vec::from_iter(lines));
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn every_entrance_yields_the_recorded_requests_and_manifests() {
+        let found = record(&SERVICES);
+        if std::env::var_os("QUORATE_BLESS").is_some() {
+            std::fs::write(locate("recorded.tsv"), found.join("\n") + "\n").unwrap();
+        }
+        compare(&found, &Vec::from_iter(read("recorded.tsv").lines()));
+    }
+}
+
+fn compare(found: &[String], recorded: &[&str]) {
+    assert_eq!(found.len(), recorded.len());
+    let changed = found.iter().zip(recorded).filter(|(found, recorded)| found != recorded);
     let changed: Vec<_> =
         changed.map(|(found, recorded)| format!("- {recorded}\n+ {found}")).collect();
     assert!(changed.is_empty(), "{}", changed.join("\n"));

@@ -157,16 +157,37 @@ fn early_stopping_compares_losses_with_noise() {
 }
 
 #[test]
-fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
-    train_through_crashes("--rounds 32 --monotone re02=1,re03=-1", 32);
+fn sealed_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
+    train_through_crashes("--rounds 16 --monotone re02=1,re03=-1", 16, Victims::InTurn);
 }
 
 #[test]
-fn private_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
-    train_through_crashes("--epsilon 4 --rounds 10 --depth 3", 10);
+fn private_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
+    train_through_crashes("--epsilon 4 --rounds 10 --depth 3", 10, Victims::InTurn);
 }
 
-fn train_through_crashes(flags: &str, count: usize) {
+mod long {
+    use super::*;
+
+    #[test]
+    fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
+        train_through_crashes("--rounds 32 --monotone re02=1,re03=-1", 32, Victims::All);
+    }
+
+    #[test]
+    fn private_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
+        train_through_crashes("--epsilon 4 --rounds 10 --depth 3", 10, Victims::All);
+    }
+}
+
+/// Which servers are killed at each step.
+#[derive(Clone, Copy, PartialEq)]
+enum Victims {
+    InTurn,
+    All,
+}
+
+fn train_through_crashes(flags: &str, count: usize, victims: Victims) {
     let mut world = Testbed::with_secret_noise(PROGRAM);
     let (test, sightings) = channel();
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
@@ -176,9 +197,12 @@ fn train_through_crashes(flags: &str, count: usize) {
     world.aggregator_url = Some(aggregator.clone());
     start_training(&mut world, &authorities, flags);
 
-    for (kind, is_answered) in KINDS.into_iter().flat_map(|(kind, _)| [(kind, false), (kind, true)])
-    {
+    let steps = KINDS.into_iter().flat_map(|(kind, _)| [(kind, false), (kind, true)]);
+    for (turn, (kind, is_answered)) in steps.enumerate() {
         for (place, server) in SERVERS.into_iter().enumerate() {
+            if victims == Victims::InTurn && place != turn % SERVERS.len() {
+                continue;
+            }
             // Steps are hit in the middle of a run.
             let mut passing = if kind == "Step" { 1 + 13 * place } else { 1 };
             let verdict = loop {

@@ -358,100 +358,107 @@ fn the_request_for_leaves_keeps_its_bytes() {
     assert!((0..golden.len()).all(|cut| Message::from_wire(&golden[..cut]).is_err()));
 }
 
-/// Each party has 20 columns, of which at most two matter.
-#[test]
-fn the_last_model_gains_from_useful_partners_and_loses_little_to_useless_ones() {
-    const LABELLED: usize = 8000;
-    let mut plan = TreePlan::generate(10, (4, 20), 12_000);
-    let hidden = plan.columns.pop().unwrap();
-    (plan.trees.trees, plan.labelled) = (30, u32::try_from(LABELLED).unwrap());
-    let rows: Vec<usize> = (0..12_000).collect();
-    let (train, test) = rows.split_at(LABELLED);
-    for (weight, least_gain) in [(1.0f32, 0.1), (0.0, -0.01)] {
-        let part = |party: usize, row: usize| {
-            plan.columns[party][0].1[row] + plan.columns[party][1].1[row]
-        };
-        let is_positive = |row: &usize| {
-            part(0, *row) + hidden[0].1[*row] + weight * (part(1, *row) + part(2, *row)) > 1.0
-        };
-        let truth: Vec<bool> = rows.iter().map(is_positive).collect();
-        let mut text = "a,b,target\n".to_owned();
-        for (row, is_positive) in truth.iter().enumerate() {
-            let (own, label) = (&plan.columns[0], if *is_positive { "yes" } else { "no" });
-            writeln!(text, "{},{},{label}", own[0].1[row], own[1].1[row]).unwrap();
-        }
-        let (table, mut spec) = (Table::parse(text.as_bytes()).unwrap(), plan.spec());
-        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
-        spec.blocks[0].columns =
-            ["a", "b"].map(|name| Column { name: name.into(), kind: kind.clone() }).to_vec();
-        let classes = truth.iter().map(|is_positive| u32::from(*is_positive)).collect();
-        let mut world = TreeWorld::new(10, TreePlan { classes, ..plan.clone() });
-        assert_eq!(world.run(), Outcome::Done);
-        let measure = |spec: &VerticalSpec, others: &[f64]| {
-            let last = LastModel::train(&table, spec, (train, &others[..LABELLED])).unwrap();
-            let scores = last.score(&table, &spec.blocks[0].columns, (test, &others[LABELLED..]));
-            average_precision(&scores.unwrap(), &truth[LABELLED..])
-        };
-        let (mut others, zeros) = (opened_scores(&world), vec![0.0; rows.len()]);
-        let (own, joint) = (measure(&spec, &zeros), measure(&spec, &others));
-        assert!(joint >= own + least_gain, "average precision {joint}, alone {own}");
-        // The controls give useful scores to the wrong rows, or rely on useless scores without the own columns.
-        if weight > 0.0 {
-            others.rotate_left(1);
-        } else {
-            spec.blocks[0].columns.clear();
-        }
-        let control = measure(&spec, &others);
-        assert!(
-            control < own + least_gain,
-            "average precision {control} in the control, alone {own}"
-        );
-    }
-}
+mod long {
+    use super::*;
 
-#[test]
-fn credit_default_reaches_its_auc_at_epsilon_4() {
-    let table = read("credit_default.csv.gz");
-    let all = infer_schema(&table, "default", &Hints::named("credit_default")).unwrap().columns;
-    let mut spec = spec(&table, "credit_default.csv.gz", "default", VerticalModel::Linear, 2);
-    for (block, columns) in spec.blocks.iter_mut().zip([&all[..5], &all[5..11], &all[11..]]) {
-        block.columns = columns.to_vec();
+    /// Each party has 20 columns, of which at most two matter.
+    #[test]
+    fn the_last_model_gains_from_useful_partners_and_loses_little_to_useless_ones() {
+        const LABELLED: usize = 8000;
+        let mut plan = TreePlan::generate(10, (4, 20), 12_000);
+        let hidden = plan.columns.pop().unwrap();
+        (plan.trees.trees, plan.labelled) = (30, u32::try_from(LABELLED).unwrap());
+        let rows: Vec<usize> = (0..12_000).collect();
+        let (train, test) = rows.split_at(LABELLED);
+        for (weight, least_gain) in [(1.0f32, 0.1), (0.0, -0.01)] {
+            let part = |party: usize, row: usize| {
+                plan.columns[party][0].1[row] + plan.columns[party][1].1[row]
+            };
+            let is_positive = |row: &usize| {
+                part(0, *row) + hidden[0].1[*row] + weight * (part(1, *row) + part(2, *row)) > 1.0
+            };
+            let truth: Vec<bool> = rows.iter().map(is_positive).collect();
+            let mut text = "a,b,target\n".to_owned();
+            for (row, is_positive) in truth.iter().enumerate() {
+                let (own, label) = (&plan.columns[0], if *is_positive { "yes" } else { "no" });
+                writeln!(text, "{},{},{label}", own[0].1[row], own[1].1[row]).unwrap();
+            }
+            let (table, mut spec) = (Table::parse(text.as_bytes()).unwrap(), plan.spec());
+            let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+            spec.blocks[0].columns =
+                ["a", "b"].map(|name| Column { name: name.into(), kind: kind.clone() }).to_vec();
+            let classes = truth.iter().map(|is_positive| u32::from(*is_positive)).collect();
+            let mut world = TreeWorld::new(10, TreePlan { classes, ..plan.clone() });
+            assert_eq!(world.run(), Outcome::Done);
+            let measure = |spec: &VerticalSpec, others: &[f64]| {
+                let last = LastModel::train(&table, spec, (train, &others[..LABELLED])).unwrap();
+                let scores =
+                    last.score(&table, &spec.blocks[0].columns, (test, &others[LABELLED..]));
+                average_precision(&scores.unwrap(), &truth[LABELLED..])
+            };
+            let (mut others, zeros) = (opened_scores(&world), vec![0.0; rows.len()]);
+            let (own, joint) = (measure(&spec, &zeros), measure(&spec, &others));
+            assert!(joint >= own + least_gain, "average precision {joint}, alone {own}");
+            // The controls give useful scores to the wrong rows, or rely on useless scores without the own columns.
+            if weight > 0.0 {
+                others.rotate_left(1);
+            } else {
+                spec.blocks[0].columns.clear();
+            }
+            let control = measure(&spec, &others);
+            assert!(
+                control < own + least_gain,
+                "average precision {control} in the control, alone {own}"
+            );
+        }
     }
-    let fold = table.position("fold").unwrap();
-    let (test, train): (Vec<usize>, Vec<usize>) =
-        (0..table.rows()).partition(|row| table.text(*row, fold) == "0");
-    let rows = [train.as_slice(), &test].concat();
-    let columns =
-        spec.blocks.iter().map(|block| read_columns(&table, &block.columns, &rows).unwrap());
-    let columns = columns
-        .map(|own| own.iter().map(|column| (column.is_category, column.values.to_vec())).collect())
-        .collect();
-    let (labels, _) = targets(&table, &spec, &rows).unwrap();
-    let Targets::Classes(classes) = &labels else { panic!("the target has classes") };
-    let labelled = u32::try_from(train.len()).unwrap();
-    let mut plan = TreePlan {
-        columns,
-        classes: classes.clone(),
-        labelled,
-        ..TreePlan::generate(0, (0, 0), 0)
-    };
-    let truth: Vec<bool> = classes[train.len()..].iter().map(|class| *class == 1).collect();
-    let measure = |plan: TreePlan| {
-        let mut world = TreeWorld::new(6, plan);
-        assert_eq!(world.run(), Outcome::Done);
-        let others = opened_scores(&world);
-        let (seen, unseen) = others.split_at(train.len());
-        let last = LastModel::train(&table, &spec, (&train, seen)).unwrap();
-        let scores = last.score(&table, &spec.blocks[0].columns, (&test, unseen)).unwrap();
-        (auc(&scores, &truth), last.gain.unwrap())
-    };
-    let (area, gain) = measure(plan.clone());
-    assert!(area >= 0.77, "AUC {area}");
-    assert!(gain.joint > gain.own + 0.1, "{gain:?}");
-    // In the control, the rows of one party are misaligned.
-    for (_, values) in &mut plan.columns[1] {
-        values.rotate_left(rows.len() / 2);
+
+    #[test]
+    fn credit_default_reaches_its_auc_at_epsilon_4() {
+        let table = read("credit_default.csv.gz");
+        let all = infer_schema(&table, "default", &Hints::named("credit_default")).unwrap().columns;
+        let mut spec = spec(&table, "credit_default.csv.gz", "default", VerticalModel::Linear, 2);
+        for (block, columns) in spec.blocks.iter_mut().zip([&all[..5], &all[5..11], &all[11..]]) {
+            block.columns = columns.to_vec();
+        }
+        let fold = table.position("fold").unwrap();
+        let (test, train): (Vec<usize>, Vec<usize>) =
+            (0..table.rows()).partition(|row| table.text(*row, fold) == "0");
+        let rows = [train.as_slice(), &test].concat();
+        let columns =
+            spec.blocks.iter().map(|block| read_columns(&table, &block.columns, &rows).unwrap());
+        let columns = columns
+            .map(|own| {
+                own.iter().map(|column| (column.is_category, column.values.to_vec())).collect()
+            })
+            .collect();
+        let (labels, _) = targets(&table, &spec, &rows).unwrap();
+        let Targets::Classes(classes) = &labels else { panic!("the target has classes") };
+        let labelled = u32::try_from(train.len()).unwrap();
+        let mut plan = TreePlan {
+            columns,
+            classes: classes.clone(),
+            labelled,
+            ..TreePlan::generate(0, (0, 0), 0)
+        };
+        let truth: Vec<bool> = classes[train.len()..].iter().map(|class| *class == 1).collect();
+        let measure = |plan: TreePlan| {
+            let mut world = TreeWorld::new(6, plan);
+            assert_eq!(world.run(), Outcome::Done);
+            let others = opened_scores(&world);
+            let (seen, unseen) = others.split_at(train.len());
+            let last = LastModel::train(&table, &spec, (&train, seen)).unwrap();
+            let scores = last.score(&table, &spec.blocks[0].columns, (&test, unseen)).unwrap();
+            (auc(&scores, &truth), last.gain.unwrap())
+        };
+        let (area, gain) = measure(plan.clone());
+        assert!(area >= 0.77, "AUC {area}");
+        assert!(gain.joint > gain.own + 0.1, "{gain:?}");
+        // In the control, the rows of one party are misaligned.
+        for (_, values) in &mut plan.columns[1] {
+            values.rotate_left(rows.len() / 2);
+        }
+        let (area, _) = measure(plan);
+        assert!(area < 0.77, "AUC {area} in the control");
     }
-    let (area, _) = measure(plan);
-    assert!(area < 0.77, "AUC {area} in the control");
 }

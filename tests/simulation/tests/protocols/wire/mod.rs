@@ -204,8 +204,15 @@ fn mutated(bytes: &[u8], edits: &[(usize, u8)], cut: usize) -> Vec<u8> {
     out
 }
 
+/// Returns 100, and in `make soak` 1,000.
+fn count_cases() -> u32 {
+    std::env::var("QUORATE_SIM_SEEDS")
+        .map_or(0, |seeds| seeds.parse::<u32>().unwrap() / 100)
+        .max(100)
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(400))]
+    #![proptest_config(ProptestConfig::with_cases(count_cases()))]
 
     #[test]
     fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
