@@ -235,11 +235,13 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn no_cut_loses_what_was_acknowledged() {
         cut_power(1);
     }
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn a_kill_before_a_sync_and_then_a_loss_of_power() {
         kill_and_cut_power(40);
     }

@@ -275,6 +275,7 @@ async fn nobody_sees_in_which_of_two_worlds_a_party_lives() -> Result<()> {
 
 mod long {
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "takes minutes; `make soak` runs it"]
     async fn nobody_sees_in_which_of_two_worlds_a_party_lives() -> anyhow::Result<()> {
         super::compare_worlds(3).await
     }

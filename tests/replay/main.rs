@@ -365,16 +365,19 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn a_seed_gives_the_same_log_twice() -> Result<()> {
         run_twice(seeds(8))
     }
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn sums_are_exact_whoever_crashes() -> Result<()> {
         crash_during_sums(seeds(14), 11)
     }
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn sealed_trees_are_those_in_the_clear_whoever_crashes() -> Result<()> {
         crash_during_trees(seeds(20), 10)
     }

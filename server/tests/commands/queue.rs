@@ -122,6 +122,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn a_long_queue_adds_few_requests_to_a_sum() {
         compare_queues(1000);
     }

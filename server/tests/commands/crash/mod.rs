@@ -94,12 +94,14 @@ mod long {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "takes minutes; `make soak` runs it"]
     async fn killed_services_lose_nothing_and_open_every_round_once() -> anyhow::Result<()> {
         let jobs = read_setting("QUORATE_CRASH_JOBS", 20)?;
         run(CrashJobKind::Training, jobs - jobs / 4).await
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "takes minutes; `make soak` runs it"]
     async fn killed_holders_make_one_key_and_open_every_round_once() -> anyhow::Result<()> {
         run(CrashJobKind::Threshold, read_setting("QUORATE_CRASH_JOBS", 20)? / 4).await
     }

@@ -141,6 +141,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn the_banks_of_the_readme_gain_on_next_months_rows() {
         super::check_gain_of_the_readme(30);
     }

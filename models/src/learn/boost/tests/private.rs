@@ -278,6 +278,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "takes minutes; `make soak` runs it"]
     fn an_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_tenth() {
         check_audit(1800, 0.1);
     }
