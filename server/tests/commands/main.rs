@@ -278,9 +278,10 @@ fn parties_that_take_any_job_begin_the_one_that_has_enough() {
     for (name, text) in ["a", "b", "c"].into_iter().zip(files) {
         let file = world.write(&format!("{name}.csv"), text);
         parties.push(world.spawn(name, &file, &["--auto-join"]));
+        // A party that comes last can begin a job before it has looked at the others.
+        world.until(|| world.said("a", "is skipped"));
     }
     assert!(parties.iter_mut().all(ChildProcess::ends));
-    assert!(world.said("a", "is skipped"));
     let done = world.status(&three);
     assert_eq!(done["outcome"]["status"], "done");
     assert!(done["ended_ms"].as_u64() >= done["created_ms"].as_u64());
