@@ -278,8 +278,10 @@ fn parties_that_take_any_job_begin_the_one_that_has_enough() {
     for (name, text) in ["a", "b", "c"].into_iter().zip(files) {
         let file = world.write(&format!("{name}.csv"), text);
         parties.push(world.spawn(name, &file, &["--auto-join"]));
-        // A party that comes last can begin a job before it has looked at the others.
-        world.until(|| world.said("a", "is skipped"));
+        if name == "b" {
+            // These two suffice only for the job of three rounds, so one of them tries it.
+            world.until(|| ["a", "b"].iter().any(|name| world.said(name, "is skipped")));
+        }
     }
     assert!(parties.iter_mut().all(ChildProcess::ends));
     let done = world.status(&three);
