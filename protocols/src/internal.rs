@@ -14,6 +14,7 @@ pub use crate::tlog::internal::{
     format_during, format_reused, format_totals, select_log_keys,
 };
 pub use crate::workload::boost::count_noise::CountNoise;
+pub use crate::workload::boost::kind::TreeKind;
 pub use crate::workload::boost::rules::{
     BLURRED_EDITION, Binning, Growth, LAST_EDITION, PRIVATE_EDITION, SEALED_EDITION,
     SEQUENTIAL_EDITION, Splitting, TreeRules,

@@ -8,19 +8,21 @@ use clap::Args;
 use quorate_client::learn::model_document::{ModelDocument, ModelOrigin};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
+use quorate_protocols::internal::TreeKind;
 use quorate_protocols::policy::NoiseSpec;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ColumnKind, Missing, Quantity, Workload};
 use quorate_service::say;
 
-/// What a sealed job has in place of differential privacy.
-pub(super) const SEALED_NOISE: &str =
-    "none on the trees; the opened counts carry fixed noise that draws on no privacy budget";
-
 /// The caveat on every figure from the validation rows of a sealed job.
 pub(super) const NOISY_FIGURES: &str = "a sealed job counts its validation rows in coarse bins and with noise, so these \
     figures are approximate: with few cases, the average precision can be far off, and a mean squared error misses \
     the few largest errors";
+
+/// Describes the noise of sealed trees without `[privacy]`.
+pub(super) fn describe_sealed_noise(workload: &Workload) -> Option<&'static str> {
+    workload.tree_kind().filter(|kind| kind.is_sealed()).map(TreeKind::describe_noise)
+}
 
 /// Returns the limits of a sealed job's promise. `authorities` are in the order of the manifest.
 pub(super) fn describe_trust<'a>(
@@ -28,14 +30,7 @@ pub(super) fn describe_trust<'a>(
     mut authorities: impl Iterator<Item = &'a Name>,
 ) -> String {
     let [searcher, dealer] = [(); 2].map(|()| authorities.next().map_or("unknown", Name::as_str));
-    let cheating = if workload.opens_exact_values() {
-        "This assumes honest roles: a cheating server or party can steer the opened bits."
-    } else if workload.has_private_trees() {
-        "The servers check each other, so one that cheats can only stop the job or bias its own noise."
-    } else {
-        "The servers check each other, so one that cheats can only stop the job or bias its own noise. \
-         A party that invents its rows can steer the splits, and rebuild the cases of the others from them."
-    };
+    let cheating = workload.tree_kind().and_then(TreeKind::describe_cheating).unwrap_or_default();
     format!(
         "{cheating} Any two of the aggregator, the searcher {searcher} and the dealer {dealer} together can see the histograms."
     )
@@ -205,11 +200,10 @@ fn write_job_facts(
     }
     let names: Vec<String> = model.authorities.iter().map(ToString::to_string).collect();
     writeln!(out, "- Key authorities: {}", list(&names))?;
-    let is_sealed = model.workload.is_sealed();
-    match &model.noise {
-        None if is_sealed => writeln!(out, "- Differential privacy: {SEALED_NOISE}")?,
-        None => writeln!(out, "- Differential privacy: none, the sums are exact")?,
-        Some(noise) => writeln!(out, "- Differential privacy: {}", spent(noise, model)?)?,
+    match (&model.noise, describe_sealed_noise(&model.workload)) {
+        (None, Some(noise)) => writeln!(out, "- Differential privacy: none\n- Noise: {noise}")?,
+        (None, None) => writeln!(out, "- Differential privacy: none, the sums are exact")?,
+        (Some(noise), _) => writeln!(out, "- Differential privacy: {}", spent(noise, model)?)?,
     }
     if let Some(bound) = describe_bound(model) {
         writeln!(out, "- Bound on each party's contribution: {bound}")?;

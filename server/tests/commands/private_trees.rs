@@ -35,7 +35,7 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
     let dossier = std::fs::read_to_string(world.path("dossier.html")).unwrap();
     let trust = "The servers check each other, so one that cheats can only stop the job or bias its \
                  own noise. Any two of the aggregator";
-    assert_says(&dossier, &["epsilon 4.000", trust]);
+    assert_says(&dossier, &["epsilon 4.000", trust, "all other parties may collude"]);
     world.run("predict bank-0.json bank-1.csv --reasons 2");
     for format in ["xgboost", "onnx", "sql"] {
         world.run(&format!("model export bank-0.json --format {format} --out exported.{format}"));
@@ -76,7 +76,7 @@ fn the_creator_is_told_why_trees_with_noise_are_not_private() {
         ("format = 2", "", Ok(private)),
         ("format = 1", "", Ok("")),
         ("format = 2", "splits = 'best'", Err("remove splits")),
-        ("format = 2", "splits = 'random'", Err("set splits")),
+        ("format = 2", "splits = 'random'", Err("remove splits")),
         ("format = 2", "edition = 2", Err("remove edition")),
         ("format = 2", "depth = 8", Err("lower depth")),
     ] {

@@ -7,7 +7,7 @@
 
 use quorate_crypto::search::MOST_NOISE_BITS;
 
-use super::rules::TreeRules;
+use super::kind::TreeKind;
 use super::{Boost, BoostSpec, SCORE_BITS};
 use crate::payload::SLOPE_BITS;
 use crate::workload::Workload;
@@ -62,7 +62,7 @@ impl Workload {
     #[doc(hidden)]
     #[must_use]
     pub fn opens_exact_values(&self) -> bool {
-        self.find_sealed(0).is_some_and(|(trees, _)| !trees.is_blurred() && !trees.is_private())
+        self.tree_kind() == Some(TreeKind::SealedExactValues)
     }
 
     /// Returns how often this workload counts as a sealed training. Many values average the noise
@@ -85,7 +85,7 @@ impl BoostSpec {
     #[doc(hidden)]
     #[must_use]
     pub const fn is_blurred(&self) -> bool {
-        TreeRules::of(self).is_blurred
+        self.tree_kind().is_blurred()
     }
 
     /// Returns whether the gradients are residuals in units of a reach.

@@ -6,6 +6,7 @@ mod bundles;
 pub(crate) mod candidates;
 pub(crate) mod count_noise;
 mod forest;
+pub(crate) mod kind;
 mod layout;
 mod monotone;
 pub(crate) mod noisy_bins;
@@ -30,6 +31,7 @@ pub use rules::BOOST_EDITION;
 pub use schedule::BoostStep;
 pub use trees::{BestTrees, Boost, BoostNode, BoostSplit, BoostTree, SCORE_BITS, tree_columns};
 
+use self::kind::TreeKind;
 use self::rules::{
     Binning, FIRST_EDITION, LAST_EDITION, SEQUENTIAL_EDITION, STAGGERED_EDITION, TreeRules,
 };
@@ -663,31 +665,32 @@ impl Summed for BoostSpec {
     }
 
     fn tells(&self) -> String {
-        if self.is_private() {
-            return format!(
-                "{} private trees, and counts of each numeric column and of each class. All of these carry the servers' \
-                 noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload",
-                self.trees
-            );
-        }
-        if self.is_sealed() {
-            return format!(
-                "up to {} trees whose values {}, and counts with noise: of each numeric column without the class, of each \
+        let trees = self.trees;
+        let describe_sealed = |noise: &str| {
+            format!(
+                "up to {trees} trees whose {noise}, and counts with noise: of each numeric column without the class, of each \
                  class, and of any validation rows. No histogram is opened, unless two of the aggregator and the first two \
-                 authorities collude. Like every model, the trees can reveal that a known row was used",
-                self.trees,
-                if self.is_blurred() { "carry noise" } else { "are only rounded" }
-            );
+                 authorities collude. Like every model, the trees can reveal that a known row was used"
+            )
+        };
+        match self.tree_kind() {
+            TreeKind::Exact => format!(
+                "a histogram of each numeric column; then the distribution of the rows in every node of up to {trees} trees. \
+                 Over all parties, each bin has at least {} rows and each leaf at least 4{}, but other cells may have \
+                 fewer. Without noise, the aggregator, the job's creator and every party can rebuild the rows of a rare \
+                 class, such as frauds, from these sums",
+                self.min_rows,
+                if self.schema.find_weight().is_some() { " by weight" } else { "" }
+            ),
+            TreeKind::SealedExactValues => describe_sealed("values are only rounded"),
+            TreeKind::SealedExactSplits => {
+                describe_sealed("splits are exact and whose values carry noise")
+            }
+            TreeKind::Private => format!(
+                "{trees} private trees, and counts of each numeric column and of each class. All of these carry the servers' \
+                 noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload"
+            ),
         }
-        format!(
-            "a histogram of each numeric column; then the distribution of the rows in every node of up to {} trees. \
-             Over all parties, each bin has at least {} rows and each leaf at least 4{}, but other cells may have \
-             fewer. Without noise, the aggregator, the job's creator and every party can rebuild the rows of a rare \
-             class, such as frauds, from these sums",
-            self.trees,
-            self.min_rows,
-            if self.schema.find_weight().is_some() { " by weight" } else { "" }
-        )
     }
 
     fn name(&self) -> &'static str {

@@ -8,7 +8,8 @@ use quorate_crypto::search::private::{ROW_BITS, choose_vartime};
 use quorate_crypto::search::read_winner;
 
 use super::candidates::draw_sides;
-use super::rules::{PRIVATE_EDITION, TreeRules};
+use super::kind::TreeKind;
+use super::rules::PRIVATE_EDITION;
 use super::splits::round_leaf;
 use super::{
     Boost, BoostNode, BoostSpec, BoostSplit, BoostStep, ModelError, Workload, private_bins,
@@ -50,7 +51,7 @@ impl BoostSpec {
     #[doc(hidden)]
     #[must_use]
     pub const fn is_private(&self) -> bool {
-        TreeRules::of(self).is_private
+        matches!(self.tree_kind(), TreeKind::Private)
     }
 
     /// Returns private trees with the defaults that `docs/performance.md` measures.

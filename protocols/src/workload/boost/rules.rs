@@ -2,6 +2,7 @@
 //! edition, so a row of the table never changes, and new rules get a new row.
 
 use super::BoostSpec;
+use super::kind::TreeKind;
 
 /// The rules of the first released trees.
 pub(crate) const FIRST_EDITION: u8 = 1;
@@ -32,13 +33,8 @@ pub struct TreeRules {
     pub growth: Growth,
     /// Whether the state names each finished tree, so that a later job can continue from them.
     pub names_trees: bool,
-    /// Whether the servers choose the splits on secret shares.
-    pub is_sealed: bool,
-    /// Whether sealed values carry noise, a numeric target's gradients are clipped to match it, and
-    /// candidates follow the earlier splits.
-    pub is_blurred: bool,
-    /// Whether the exponential mechanism chooses the splits, and a further round opens the leaves.
-    pub is_private: bool,
+    /// What a training opens.
+    pub kind: TreeKind,
 }
 
 /// How numbers are cut into bins.
@@ -82,17 +78,17 @@ impl TreeRules {
         use Binning::{Coarse, Fine, Noisy};
         use Growth::{Bundled, Sequential, Staggered};
         use Splitting::{Bounded, Plain};
-        let (binning, splitting, growth, names_trees, is_sealed) = match trees.edition {
-            SEQUENTIAL_EDITION => (Fine, Bounded, Sequential, true, false),
-            STAGGERED_EDITION => (Fine, Bounded, Staggered, true, false),
-            BOOST_EDITION => (Fine, Bounded, Bundled, true, false),
-            SEALED_EDITION | BLURRED_EDITION => (Noisy, Bounded, Bundled, true, true),
-            PRIVATE_EDITION => (Noisy, Bounded, Sequential, true, true),
-            _ => (Coarse, Plain, Sequential, false, false),
+        use TreeKind::{Exact, Private, SealedExactSplits, SealedExactValues};
+        let (binning, splitting, growth, names_trees, kind) = match trees.edition {
+            SEQUENTIAL_EDITION => (Fine, Bounded, Sequential, true, Exact),
+            STAGGERED_EDITION => (Fine, Bounded, Staggered, true, Exact),
+            BOOST_EDITION => (Fine, Bounded, Bundled, true, Exact),
+            SEALED_EDITION => (Noisy, Bounded, Bundled, true, SealedExactValues),
+            BLURRED_EDITION => (Noisy, Bounded, Bundled, true, SealedExactSplits),
+            PRIVATE_EDITION => (Noisy, Bounded, Sequential, true, Private),
+            _ => (Coarse, Plain, Sequential, false, Exact),
         };
-        let is_blurred = trees.edition == BLURRED_EDITION;
-        let is_private = trees.edition == PRIVATE_EDITION;
-        Self { binning, splitting, growth, names_trees, is_sealed, is_blurred, is_private }
+        Self { binning, splitting, growth, names_trees, kind }
     }
 }
 

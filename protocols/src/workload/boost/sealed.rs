@@ -12,7 +12,7 @@ use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
 use super::count_noise::CountNoise;
 use super::monotone::{Constraints, to_value};
-use super::rules::{BLURRED_EDITION, SEALED_EDITION, TreeRules};
+use super::rules::{BLURRED_EDITION, SEALED_EDITION};
 use super::splits::{LEAST_ROWS, round_leaf};
 use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep};
 use super::{ModelError, Splits, Workload, WorkloadError, default_rows, noisy_bins, real, within};
@@ -48,6 +48,9 @@ impl SealingTerms {
     pub fn list_remedies(&self, trees: &BoostSpec) -> Vec<String> {
         let most_rows = trees.count_most_rows(self.parties);
         let rows_remedy = format!("lower max_rows to {most_rows}");
+        // A job that names any `splits` gets no private trees.
+        let splits_remedy =
+            if trees.is_private() { "remove splits" } else { "set splits = \"best\"" };
         let obstacles = [
             (
                 !self.can_services_seal,
@@ -57,7 +60,7 @@ impl SealingTerms {
             (self.modulus_bits != Ring::Z64.bits(), "set modulus_bits = 64"),
             (self.has_noise && !trees.is_private(), "remove [privacy]"),
             (!self.has_noise && trees.is_private(), "set an epsilon (--epsilon or [privacy])"),
-            (trees.splits != Splits::Best, "set splits = \"best\""),
+            (trees.splits != Splits::Best, splits_remedy),
             (trees.max_rows > most_rows, &rows_remedy),
         ];
         let found = obstacles.into_iter().filter(|(is_found, _)| *is_found);
@@ -122,7 +125,7 @@ impl BoostSpec {
     /// Returns whether the servers choose the splits on secret shares, and open no histogram.
     #[must_use]
     pub const fn is_sealed(&self) -> bool {
-        TreeRules::of(self).is_sealed
+        self.tree_kind().is_sealed()
     }
 
     /// Returns sealed trees with the same settings. Trees that are not yet sealed get the latest edition, which needs

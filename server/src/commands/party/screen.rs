@@ -12,7 +12,7 @@ use quorate_protocols::workload::{Schema, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::described::{Described, asked_columns, quoted, settings, visible};
-use crate::commands::card::{SEALED_NOISE, describe_trust};
+use crate::commands::card::{describe_sealed_noise, describe_trust};
 
 /// Most columns that are shown, unless all are asked for.
 const FEW_COLUMNS: usize = 24;
@@ -83,8 +83,9 @@ impl ApprovalRequest {
                 noise.data_set
             ),
             (None, Some(account)) => format!("on the labels, on data set {account}"),
-            (None, None) if manifest.is_sealed() => SEALED_NOISE.to_owned(),
-            (None, None) => "none: the decrypted results are exact".to_owned(),
+            (None, None) => describe_sealed_noise(&manifest.workload)
+                .unwrap_or("none: the decrypted results are exact")
+                .to_owned(),
         };
         let trust = manifest.is_sealed().then(|| {
             describe_trust(&manifest.workload, manifest.authorities.iter().map(|key| &key.name))

@@ -14,12 +14,13 @@ use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::payments::civil::format_time;
 use quorate_client::plots::ModelPlots;
 use quorate_crypto::schemes;
+use quorate_protocols::internal::TreeKind;
 use serde::Serialize;
 use serde_json::Value;
 
 pub(in crate::commands) use self::local_run::LocalRun;
 use super::sources::{CheckedJob, Sources};
-use crate::commands::card::{SEALED_NOISE, describe_trust, holds, parties, spent, trees_from};
+use crate::commands::card::{describe_trust, holds, parties, spent, trees_from};
 
 /// What only people know.
 #[derive(Clone, Debug, Default, Args)]
@@ -324,7 +325,11 @@ fn people(CheckedJob { status, manifest, model, is_erased, .. }: &CheckedJob) ->
     let least = model.history.iter().map(|opened| opened.members.len()).min().unwrap_or(0);
     part.recomputed(*is_erased, "Opened sums", sums, "the model was recomputed from these sums");
     part.stated("Fewest contributors to any opened sum", least, RECORDS);
-    let floor = format!("{}, of whom {} may collude", manifest.floor(), manifest.colluders);
+    let floor = manifest.floor();
+    let floor = match manifest.workload.has_private_trees() {
+        true => format!("{floor}; the servers add the noise, so all other parties may collude"),
+        false => format!("{floor}, of whom {} may collude", manifest.colluders),
+    };
     part.proved("Minimum number of contributors required to open a sum", floor, MANIFEST);
     let authorities: Vec<&str> = manifest.authorities.iter().map(|own| own.name.as_str()).collect();
     part.proved(
@@ -410,8 +415,10 @@ fn leaks(
         part.proved("The opened sums reveal", manifest.workload.tells(), MANIFEST);
     }
     match manifest.privacy.noise() {
-        None if manifest.is_sealed() => part.proved("Noise", SEALED_NOISE, MANIFEST),
-        None => part.proved("Noise", "none: the sums are exact", MANIFEST),
+        None => {
+            let kind = manifest.workload.tree_kind().unwrap_or(TreeKind::Exact);
+            part.proved("Noise", kind.describe_noise(), MANIFEST);
+        }
         Some(noise) => {
             let adders = if manifest.is_sealed() { "server" } else { "party" };
             let by = format!(
