@@ -4,10 +4,14 @@
 
 use super::gates::{Bits, Circuit, ONE, Wire, ZERO, constant};
 use super::noise::{TERMS, VALUES};
-use super::rule::{DROPPED_BITS, OCTAVE, SplitRule, Stage, fraction, lg, stages};
+use super::rule::{CURVATURE_BITS, DROPPED_BITS, OCTAVE, SplitRule, Stage, fraction, lg, stages};
 
 /// The numbers that each share puts in. Only the first share has the last two.
 /// The lots of the noise follow them, one number for each term.
+///
+/// # Security
+/// Only [`Self::ExactGradient`] and [`Self::LeftGradient`] lack the rule's noise on the sums. They
+/// must reach no output without the lots, and no comparison at all.
 #[derive(Clone, Copy)]
 pub(super) enum Number {
     Gradient,
@@ -21,6 +25,7 @@ pub(super) enum Number {
     LeftCurvature,
     /// b.
     RightCurvature,
+    ExactGradient,
     LeftGradient,
     /// The rows of both sides, with their offset.
     Rows,
@@ -31,13 +36,14 @@ pub(super) enum Number {
 }
 
 impl Number {
-    pub(super) const ALL: [Self; 10] = [
+    pub(super) const ALL: [Self; 11] = [
         Self::Gradient,
         Self::Curvature,
         Self::Total,
         Self::Apart,
         Self::LeftCurvature,
         Self::RightCurvature,
+        Self::ExactGradient,
         Self::LeftGradient,
         Self::Rows,
         Self::Hints,
@@ -49,7 +55,6 @@ pub(super) const BONUS_BITS: usize = 10;
 const SHIFT_BITS: usize = 12;
 /// Bits of a sum of gradients, with its sign.
 const GRADIENT_BITS: usize = 32;
-const CURVATURE_BITS: usize = 31;
 /// Bits of a discounted score, which has an offset of twice [`COMPLEMENT`].
 const KEY_BITS: usize = 14;
 /// The complement of the logarithm of a curvature is this less the logarithm.
@@ -90,6 +95,16 @@ impl Circuit {
             noise.resize(GRADIENT_BITS, noise[width - 1]);
             noise
         })
+    }
+
+    /// Returns the complement of a curvature's logarithm.
+    fn complement(&mut self, curvature: &[Wire]) -> Bits {
+        let log = self.lg(curvature, SPARSITY).0;
+        self.not(&log)
+    }
+
+    fn add_to_curvature(&mut self, curvature: &[Wire], public: i64) -> Bits {
+        self.add(curvature, &constant(public, CURVATURE_BITS), SPARSITY)
     }
 
     fn magnitude(&mut self, signed: &[Wire]) -> Bits {
@@ -224,23 +239,22 @@ impl Circuit {
 
 /// Returns the circuit that searches so many nodes with so many candidates each.
 ///
-/// With two shares, the inputs and products must keep their order, which released servers share.
+/// Without noise on the sums, the inputs and products must keep their order, which released servers share.
 pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: usize) -> Circuit {
     let lanes = nodes * candidates;
     let doubled = |log: &[Wire]| [&[ZERO], log].concat();
     let complement_of = |c: &mut Circuit, number, lanes| {
         let curvature = c.shared(number, CURVATURE_BITS, lanes);
-        let log = c.lg(&curvature, SPARSITY).0;
-        c.not(&log)
+        (c.complement(&curvature), curvature)
     };
 
     // Step 3 of the rule: the two bars of each node, with the offset of the scores.
     let gradient = c.shared(Number::Gradient, GRADIENT_BITS, nodes);
     let log_gradient = c.signed_lg(&gradient);
-    let curvature = complement_of(&mut c, Number::Curvature, nodes);
-    let offset = constant(lg(rule.l2) + COMPLEMENT, KEY_BITS);
+    let (mut curvature, own_sum) = complement_of(&mut c, Number::Curvature, nodes);
+    let offset = constant(lg(rule.choice_l2()) + COMPLEMENT, KEY_BITS);
     let penalty = c.add_three([&doubled(&log_gradient[2..]), &curvature, &offset], KEY_BITS);
-    let total = complement_of(&mut c, Number::Total, nodes);
+    let (total, total_sum) = complement_of(&mut c, Number::Total, nodes);
     let (total, offset) = (c.not(&total), constant(rule.log_gamma + 2 * COMPLEMENT, KEY_BITS));
     let has_noise = rule.noise_bits > 0;
     let number = (0, Number::NodeHints as usize);
@@ -251,16 +265,20 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     let apart = c.shared(Number::Apart, 64, lanes);
     let (falls, apart) = (apart[63], c.magnitude(&apart));
     let apart = c.lg(&apart, SPARSITY).0;
-    let left = complement_of(&mut c, Number::LeftCurvature, lanes);
-    let right = complement_of(&mut c, Number::RightCurvature, lanes);
+    let (left, left_sum) = complement_of(&mut c, Number::LeftCurvature, lanes);
+    let right = complement_of(&mut c, Number::RightCurvature, lanes).0;
     let score = c.compress([&doubled(&apart), &left, &right], KEY_BITS);
 
     // Step 3: the tests of each candidate.
-    let row_bits = rule.row_bits as usize;
-    let rows = c.shared(Number::Rows, 2 * row_bits, lanes);
-    let too_light = constant(COMPLEMENT + 1 - lg(rule.least_weight + rule.l2), left.len());
-    let heavy = [&left, &right].map(|complement| c.is_greater(&too_light, complement));
-    let mut is_allowed = c.all(&[rows[row_bits - 1], rows[2 * row_bits - 1], heavy[0], heavy[1]]);
+    let mut tests = Vec::new();
+    if rule.sum_noise.is_none() {
+        let row_bits = rule.row_bits as usize;
+        let rows = c.shared(Number::Rows, 2 * row_bits, lanes);
+        tests.extend([rows[row_bits - 1], rows[2 * row_bits - 1]]);
+    }
+    let too_light = constant(COMPLEMENT + 1 - lg(rule.least_weight + rule.choice_l2()), left.len());
+    tests.extend([&left, &right].map(|complement| c.is_greater(&too_light, complement)));
+    let mut is_allowed = c.all(&tests);
     let gains = [penalty, gamma].map(|bar| {
         let bar = c.not(&bar);
         let bar = c.repeat(&bar, lanes);
@@ -286,8 +304,20 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     let play = |c: &mut Circuit, entry: Entry, stages: &[Stage]| {
         stages.iter().fold(entry, |entry, stage| c.compete(&entry, *stage, nodes))
     };
-    let mut entry = play(&mut c, vec![key, first, second, left, right], &stages);
-    // No key depends on the noise, and only the winner's values are opened. So the candidates of a node can share it.
+    // With another l2 in the choice, the values need other logarithms, so the entries carry a itself.
+    let sides = if rule.sum_noise.is_some() { [left_sum, Vec::new()] } else { [left, right] };
+    let mut entry = play(&mut c, [[key, first, second].as_slice(), &sides].concat(), &stages);
+    let mut gradient = gradient;
+    if let Some(noise) = rule.sum_noise {
+        gradient = c.shared(Number::ExactGradient, GRADIENT_BITS, nodes);
+        let own_sum = c.add_to_curvature(&own_sum, -noise.extra_l2);
+        curvature = c.complement(&own_sum);
+        let rest = c.add_to_curvature(&total_sum, 1 - noise.extra_l2);
+        let (rest, negated) = (c.repeat(&rest, c.lanes[entry[3][0]]), c.not(&entry[3]));
+        entry[4] = c.add(&rest, &negated, SPARSITY);
+        entry[3] = c.add_to_curvature(&entry[3], -noise.extra_l2);
+    }
+    // No key depends on this noise, and only the winner's values are opened. So the candidates of a node can share it.
     let [own_noise, left_noise, right_noise] = c.draw_noise(rule.noise_bits as usize, nodes);
     let negated = c.add(&gradient, &right_noise, SPARSITY);
     let negated = c.not(&negated);
@@ -303,6 +333,9 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     let mut entry = play(&mut c, entry, last_but_one.as_slice());
     for side in &mut entry[1..3] {
         *side = c.signed_lg(side);
+    }
+    if rule.sum_noise.is_some() {
+        entry[3..5].iter_mut().for_each(|side| *side = c.complement(side));
     }
     let winner = play(&mut c, entry, last.as_slice());
     let splits = winner[0][KEY_BITS];

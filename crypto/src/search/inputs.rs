@@ -4,7 +4,7 @@ use super::circuit::{BONUS_BITS, Number};
 use super::lanes::{Wiped, transpose};
 use super::noise::{NoiseLots, TERMS, VALUES};
 use super::rule::{MOST_DISCOUNT, NodeHints, SplitRule};
-use super::{SearchRule, SearchShape, count_node_words, private};
+use super::{SearchRule, SearchShape, private};
 
 impl SearchShape {
     /// Returns the length of all nodes' encoded hints.
@@ -41,6 +41,8 @@ impl SearchShape {
 pub(super) struct NodeWords<'a> {
     pub(super) shape: SearchShape,
     pub(super) words: &'a [u64],
+    /// What this share adds to each word before the choice, or nothing.
+    pub(super) noise: &'a [i64],
     /// Whether this share takes the public numbers.
     pub(super) is_lead: bool,
     /// The encoded hints, if this share takes them.
@@ -61,13 +63,26 @@ impl NodeWords<'_> {
         ((lane % nodes) as usize, (lane / nodes) as usize)
     }
 
-    const fn of_node(&self, node: usize, at: usize) -> u64 {
-        self.words[node * count_node_words(self.shape.candidates) + at]
+    const fn place_of_node(&self, node: usize) -> usize {
+        node * self.shape.rule.count_node_words(self.shape.candidates)
     }
 
-    const fn of_candidate(&self, lane: usize, at: usize) -> u64 {
+    const fn place_of_candidate(&self, lane: usize) -> usize {
         let (node, candidate) = self.locate(lane);
-        self.of_node(node, count_node_words(candidate) + at)
+        self.place_of_node(node) + self.shape.rule.count_node_words(candidate)
+    }
+
+    /// Returns a word with its noise.
+    fn read(&self, place: usize) -> u64 {
+        self.words[place].wrapping_add_signed(self.noise.get(place).copied().unwrap_or(0))
+    }
+
+    fn of_node(&self, node: usize, at: usize) -> u64 {
+        self.read(self.place_of_node(node) + at)
+    }
+
+    fn of_candidate(&self, lane: usize, at: usize) -> u64 {
+        self.read(self.place_of_candidate(lane) + at)
     }
 
     fn read_hint(&self, node: usize, at: usize) -> u64 {
@@ -76,13 +91,13 @@ impl NodeWords<'_> {
     }
 
     /// Returns G and T.
-    pub(super) const fn find_node_factors(&self, rule: &SplitRule, node: usize) -> [u64; 2] {
-        [self.of_node(node, 0), self.add_public(self.of_node(node, 1), 2 * rule.l2)]
+    pub(super) fn find_node_factors(&self, rule: &SplitRule, node: usize) -> [u64; 2] {
+        [self.of_node(node, 0), self.add_public(self.of_node(node, 1), 2 * rule.choice_l2())]
     }
 
     /// Returns GL and a.
-    pub(super) const fn find_lane_factors(&self, rule: &SplitRule, lane: usize) -> [u64; 2] {
-        [self.of_candidate(lane, 0), self.add_public(self.of_candidate(lane, 1), rule.l2)]
+    pub(super) fn find_lane_factors(&self, rule: &SplitRule, lane: usize) -> [u64; 2] {
+        [self.of_candidate(lane, 0), self.add_public(self.of_candidate(lane, 1), rule.choice_l2())]
     }
 
     /// Returns the planes of each of the circuit's numbers, given this share of each lane's D.
@@ -97,7 +112,7 @@ impl NodeWords<'_> {
                 transpose(lanes, |lane| noise(self.locate(lane))),
             ];
         };
-        let plus_l2 = |word| self.add_public(word, rule.l2);
+        let plus_l2 = |word| self.add_public(word, rule.choice_l2());
         let right =
             |lane| self.of_node(self.locate(lane).0, 1).wrapping_sub(self.of_candidate(lane, 1));
         let slice = |number| match number {
@@ -108,7 +123,11 @@ impl NodeWords<'_> {
             Number::Apart => transpose(lanes, &apart),
             Number::LeftCurvature => transpose(lanes, |lane| plus_l2(self.of_candidate(lane, 1))),
             Number::RightCurvature => transpose(lanes, |lane| plus_l2(right(lane))),
-            Number::LeftGradient => transpose(lanes, |lane| self.of_candidate(lane, 0)),
+            Number::ExactGradient => transpose(nodes, |node| self.words[self.place_of_node(node)]),
+            Number::LeftGradient => {
+                transpose(lanes, |lane| self.words[self.place_of_candidate(lane)])
+            }
+            Number::Rows if rule.sum_noise.is_some() => Wiped::default(),
             Number::Rows => transpose(lanes, |lane| {
                 self.add_public(self.of_candidate(lane, 2), rule.row_offset())
             }),

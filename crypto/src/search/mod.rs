@@ -31,7 +31,7 @@ mod tests;
 use core::ops::Range;
 
 pub use gaussian::derive_gaussians;
-pub use noise::{MOST_NOISE_BITS, NodeNoise, NoiseLots};
+pub use noise::{MOST_NOISE_BITS, NodeNoise, NoiseLots, SumNoise};
 pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps, read_winner};
 pub use secrets::{RunSecret, SEAL_BYTES, SecretUse, expand_words};
 pub use unchecked::{Evaluator, EvaluatorRole, deal};
@@ -58,8 +58,15 @@ impl SearchRule {
     #[must_use]
     pub const fn count_node_words(&self, candidates: usize) -> usize {
         match self {
-            Self::Gain(_) => count_node_words(candidates),
+            Self::Gain(rule) => rule.count_node_words(candidates),
             Self::Private(_) => candidates,
+        }
+    }
+
+    const fn find_sum_noise(&self) -> Option<SumNoise> {
+        match self {
+            Self::Gain(rule) => rule.sum_noise,
+            Self::Private(_) => None,
         }
     }
 
@@ -78,13 +85,15 @@ pub struct SearchShape {
     pub candidates: usize,
 }
 
-/// Returns the number of words of a node: G and H, then GL, HL and the [rows](SplitRule::pack_rows) of each candidate.
-#[must_use]
-pub const fn count_node_words(candidates: usize) -> usize {
-    2 + 3 * candidates
-}
-
 impl SearchShape {
+    /// Returns the number of words to which each share adds noise.
+    const fn count_noisy_words(&self) -> usize {
+        match self.rule.find_sum_noise() {
+            Some(_) => self.nodes * self.rule.count_node_words(self.candidates),
+            None => 0,
+        }
+    }
+
     /// Returns the circuit for inputs of so many additive shares.
     fn build(&self, holders: usize) -> gates::Circuit {
         let empty = gates::Circuit::new(holders);

@@ -3,13 +3,17 @@
 //! Let a = HL + l2, b = H - HL + l2, T = a + b and D = GL T - G a. XGBoost's gain (Chen and Guestrin, KDD 2016, equation 7) is
 //! (D^2 / (a b) - G^2 l2 / (H + l2)) / T. So the best candidate has the largest score 2 lg D - lg a - lg b. The right child's
 //! value exceeds the left one's by D / (a b), so a monotone constraint is a test of D's sign.
+//!
+//! With [`SumNoise`], the choice sees only sums with noise, and a larger l2.
 
-use super::noise::NodeNoise;
+use super::noise::{NodeNoise, SumNoise};
 
 /// Steps of a logarithm in one octave.
 pub(super) const OCTAVE: i64 = 64;
 /// Low bits of a logarithm that a value drops, so that values differ by a quarter of an octave.
 pub(super) const DROPPED_BITS: u32 = 4;
+/// Bits of a curvature in the circuit.
+pub(super) const CURVATURE_BITS: usize = 31;
 /// Largest discount of a score.
 pub const MOST_DISCOUNT: u16 = 1023;
 
@@ -22,7 +26,7 @@ pub struct SplitRule {
     pub least_weight: i64,
     /// The [logarithm](log_steps) of the least gain, from -2047 to 2047.
     pub log_gamma: i64,
-    /// Least rows of each side, at least 1.
+    /// Least rows of each side, at least 1. With `sum_noise`, the search has no rows.
     pub min_rows: u32,
     /// Bits of a side's rows, at most 32. `min_rows` of all parties together stay below the highest bit.
     pub row_bits: u32,
@@ -35,6 +39,8 @@ pub struct SplitRule {
     /// Bits of each uniform number in a value's noise, whose deviation is 0.82 x 2^this. With 0, values have no noise, and
     /// [`NodeHints::is_known`] and [`NodeHints::gamma_shift`] must be unset.
     pub noise_bits: u32,
+    /// The noise in the sums that the choice compares. It requires `noise_bits`.
+    pub sum_noise: Option<SumNoise>,
 }
 
 /// What the aggregator adds to the search of one node.
@@ -86,6 +92,11 @@ pub(super) fn lg(x: impl Into<i128>) -> i64 {
     let x = magnitude(x.into()).max(1);
     let mantissa = (x << x.leading_zeros() >> 121) & 63;
     OCTAVE * i64::from(x.ilog2()) + fraction(mantissa as usize)
+}
+
+/// Returns the logarithm of a curvature. Noise can make it negative, which counts as a huge one.
+fn lg_curvature(curvature: i64) -> i64 {
+    lg(curvature & ((1 << CURVATURE_BITS) - 1))
 }
 
 /// One stage of the tournament: entry `k` of the next stage is the first best of the entries `k + j stride`.
@@ -144,6 +155,23 @@ pub fn read_winner(candidates: usize, mut places: u64) -> usize {
 }
 
 impl SplitRule {
+    /// Returns the words of a candidate: GL, HL and, without noise, its [rows](Self::pack_rows).
+    #[must_use]
+    pub const fn count_side_words(&self) -> usize {
+        if self.sum_noise.is_some() { 2 } else { 3 }
+    }
+
+    /// Returns the words of a node: G and H, and then those of each candidate.
+    #[must_use]
+    pub const fn count_node_words(&self, candidates: usize) -> usize {
+        2 + self.count_side_words() * candidates
+    }
+
+    /// Returns the l2 of the choice.
+    pub(super) fn choice_l2(&self) -> i64 {
+        self.l2 + self.sum_noise.map_or(0, |noise| noise.extra_l2)
+    }
+
     /// Returns a party's word for the rows on both sides of a candidate. Counts above `min_rows` would change no decision.
     #[must_use]
     pub fn pack_rows(&self, left: i64, right: i64) -> i64 {
@@ -158,7 +186,7 @@ impl SplitRule {
     }
 
     fn encode_value(&self, gradient: i64, curvature: i64) -> u64 {
-        let steps = lg(gradient) - lg(curvature) + OCTAVE * self.value_octaves;
+        let steps = lg(gradient) - lg_curvature(curvature) + OCTAVE * self.value_octaves;
         if steps < 0 || magnitude(gradient.into()) == 0 {
             return 0;
         }
@@ -173,41 +201,47 @@ impl SplitRule {
         if size == 0 { 0.0 } else { sign * libm::exp2(octaves - self.value_octaves as f64) }
     }
 
-    /// Returns the word that a search opens for a node with these [sums](super::count_node_words).
+    /// Returns the word that a search opens for a node with these [sums](Self::count_node_words).
     ///
     /// From its lowest bit, the word holds whether the node splits, the three values, and the winner's place in each stage.
     ///
     /// # Security
     /// This function needs the sums in the clear. It serves references and a party's own models.
     #[must_use]
-    pub fn decide_vartime(&self, node: &[i64], hints: &NodeHints, noise: NodeNoise) -> u64 {
-        let Some((&[g, h], candidates)) = node.split_first_chunk() else { return 0 };
-        let (candidates, total) = (candidates.as_chunks::<3>().0, h + 2 * self.l2);
-        let log_gamma = self.log_gamma + i64::from(hints.gamma_shift);
-        let bar = (2 * lg(g) + lg(self.l2) - lg(h + self.l2)).max(log_gamma + lg(total));
-        let least = lg(self.least_weight + self.l2);
-        let key = |(number, &[gl, hl, rows]): (usize, &[i64; 3])| {
-            let (a, b) = (hl + self.l2, total - hl - self.l2);
+    pub fn decide_vartime(&self, exact: &[i64], hints: &NodeHints, noise: &NodeNoise) -> u64 {
+        let mut node = exact.to_vec();
+        node.iter_mut().zip(&noise.sums).for_each(|(sum, noise)| *sum += noise);
+        let Some((&[g, h], sides)) = node.split_first_chunk() else { return 0 };
+        let (l2, side_words) = (self.choice_l2(), self.count_side_words());
+        let (log_gamma, total) = (self.log_gamma + i64::from(hints.gamma_shift), h + 2 * l2);
+        let bar = (2 * lg(g) + lg(l2) - lg_curvature(h + l2)).max(log_gamma + lg_curvature(total));
+        let least = lg(self.least_weight + l2);
+        let key = |(number, side): (usize, &[i64])| {
+            let (gl, a) = (side[0], side[1] + l2);
             let apart = i128::from(gl) * i128::from(total) - i128::from(g) * i128::from(a);
-            let (score, rows) =
-                (2 * lg(apart) - lg(a) - lg(b), rows.wrapping_add(self.row_offset()));
-            let has_rows =
-                (rows >> (self.row_bits - 1)) & (rows >> (2 * self.row_bits - 1)) & 1 == 1;
+            let (log_a, log_b) = (lg_curvature(a), lg_curvature(total - a));
+            let score = 2 * lg(apart) - log_a - log_b;
+            let has_rows = side.get(2).is_none_or(|rows| {
+                let rows = rows.wrapping_add(self.row_offset());
+                (rows >> (self.row_bits - 1)) & (rows >> (2 * self.row_bits - 1)) & 1 == 1
+            });
             let forbidden = if apart < 0 { 1 } else { -1 };
             let is_allowed =
                 !self.has_directions || hints.directions.get(number) != Some(&forbidden);
-            let is_valid = has_rows && is_allowed && lg(a).min(lg(b)) >= least && score > bar;
+            let is_valid = has_rows && is_allowed && log_a.min(log_b) >= least && score > bar;
             let discount = hints.discounts.get(number).copied().unwrap_or(0);
             is_valid.then(|| score - i64::from(discount))
         };
-        let is_shown = hints.is_root || !hints.is_known;
-        let own = if is_shown { self.encode_value(g + noise[0], h + self.l2) } else { 0 };
-        let Some((Some(_), winner, places)) = play_vartime(candidates.iter().enumerate().map(key))
-        else {
+        let (is_shown, fresh) = (hints.is_root || !hints.is_known, noise.values);
+        let own = if is_shown { self.encode_value(exact[0] + fresh[0], h + self.l2) } else { 0 };
+        let keys = sides.chunks_exact(side_words).enumerate().map(key);
+        let Some((Some(_), winner, places)) = play_vartime(keys) else {
             return if hints.is_root { own << 1 } else { 0 };
         };
-        let [gl, hl, _] = candidates[winner];
-        let sides = [(gl + noise[1], hl), (g - gl + noise[2], h - hl)];
+        // The noise that has made GL win is biased, so the values begin with the exact sum again.
+        let first = self.count_node_words(winner);
+        let (gl, hl) = (exact[first], node[first + 1]);
+        let sides = [(gl + fresh[1], hl), (exact[0] - gl + fresh[2], h - hl)];
         let sides = sides.map(|(g, h)| self.encode_value(g, h + self.l2));
         let width = self.value_bits + 1;
         1 | (own | sides[0] << width | sides[1] << (2 * width) | places << (3 * width)) << 1

@@ -2,6 +2,7 @@
 
 mod private_rule;
 mod proofs;
+mod sum_noise;
 
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
@@ -24,8 +25,12 @@ const RULE: SplitRule = SplitRule {
     value_octaves: 6,
     has_directions: false,
     noise_bits: 0,
+    sum_noise: None,
 };
 const BLURRED: SplitRule = SplitRule { noise_bits: 11, ..RULE };
+const SUM_NOISE: SumNoise =
+    SumNoise { gradient_step: 576, curvature_step: 144, extra_l2: 200 * UNIT };
+const NOISY: SplitRule = SplitRule { sum_noise: Some(SUM_NOISE), ..BLURRED };
 
 const fn gain(rule: SplitRule, nodes: usize, candidates: usize) -> SearchShape {
     SearchShape { rule: SearchRule::Gain(rule), nodes, candidates }
@@ -38,7 +43,7 @@ const ACCEPTED: Verdict =
 fn draw_lots(shape: &SearchShape) -> [NoiseLots; 3] {
     [6, 7, 8].map(|byte| Secret::new([byte; 32])).map(|seed| match shape.rule {
         SearchRule::Gain(SplitRule { noise_bits: 0, .. }) => NoiseLots::default(),
-        SearchRule::Gain(_) => NoiseLots::derive(&seed, shape.nodes, 1),
+        SearchRule::Gain(_) => NoiseLots::derive(&seed, shape, 1),
         SearchRule::Private(rule) => {
             NoiseLots::derive_gumbels(&seed, rule, (shape.nodes, shape.candidates))
         }
@@ -57,7 +62,7 @@ fn seeds() -> [RunSecret; 2] {
 /// Returns a node whose sums have any size up to the limit. Some candidates repeat, and some lie at the minimums.
 fn draw_node(rng: &mut ChaCha20Rng, rule: &SplitRule, candidates: usize) -> (Vec<i64>, NodeHints) {
     let mut below = |end: i64| (rng.next_u64() % end.max(1).cast_unsigned()).cast_signed();
-    let (h, most) = (((1 << 30) - 2 * rule.l2) >> below(31), (1 << 29) >> below(30));
+    let (h, most) = (((1 << 30) - 2 * rule.choice_l2()) >> below(31), (1 << 29) >> below(30));
     let g = (below(2 * most + 1) - most) >> (4 * below(3));
     let mut node = vec![g, h];
     for _ in 0..candidates {
@@ -68,8 +73,12 @@ fn draw_node(rng: &mut ChaCha20Rng, rule: &SplitRule, candidates: usize) -> (Vec
         };
         let rows = [(); 2].map(|()| i64::from(rule.min_rows) + below(12) - 1);
         let left = [below(2 * most + 1) - most, hl, rows[0] + (rows[1] << rule.row_bits)];
-        let repeated = node.last_chunk::<3>().copied().filter(|_| below(4) == 0);
-        node.extend(repeated.unwrap_or(left));
+        let words = rule.count_side_words();
+        if node.len() > 2 && below(4) == 0 {
+            node.extend_from_within(node.len() - words..);
+        } else {
+            node.extend(&left[..words]);
+        }
     }
     let most = [0, 9, i64::from(MOST_DISCOUNT) + 1][usize::try_from(below(3)).unwrap()];
     let discounts = (0..candidates).map(|_| u16::try_from(below(most)).unwrap()).collect();
@@ -139,7 +148,7 @@ fn draw_part(shape: &SearchShape, seed: u64) -> (Vec<i64>, Vec<NodeHints>, Vec<u
     let (nodes, hints): (Vec<_>, Vec<_>) = (0..shape.nodes).map(draw).unzip();
     let mut noise = NoiseLots::combine(&draw_lots(shape), rule.noise_bits).into_iter();
     let decide = |(node, hints): (&Vec<i64>, _)| {
-        rule.decide_vartime(node, hints, noise.next().unwrap_or_default())
+        rule.decide_vartime(node, hints, &noise.next().unwrap_or_default())
     };
     let words = nodes.iter().zip(&hints).map(decide).collect();
     (nodes.concat(), hints, words)
@@ -163,7 +172,11 @@ fn the_circuit_opens_the_word_of_the_rule() {
     let directed = SplitRule { has_directions: true, ..RULE };
     let faint = SplitRule { noise_bits: 3, ..coarse };
     let loud = SplitRule { noise_bits: MOST_NOISE_BITS, ..fine };
-    for (seed, rule) in (0..).zip([RULE, coarse, fine, heavy, directed, BLURRED, faint, loud]) {
+    // This noise makes many curvatures negative.
+    let wild = SumNoise { gradient_step: 1 << 22, curvature_step: 1 << 18, extra_l2: 1 };
+    let wild = SplitRule { sum_noise: Some(wild), has_directions: true, ..loud };
+    let rules = [RULE, coarse, fine, heavy, directed, BLURRED, faint, loud, NOISY, wild];
+    for (seed, rule) in (0..).zip(rules) {
         let (mut all, mut split) = (0, 0);
         for (nodes, candidates) in
             [(1, 1), (700, 1), (513, 2), (300, 5), (65, 9), (63, 33), (7, 240)]
@@ -185,6 +198,7 @@ fn a_wide_round_runs_in_parts() {
     let (sums, hints, words) = draw_part(&shape, 5);
     assert_eq!(search_unchecked(&shape, &sums, &hints).0, words);
     compare(&gain(SplitRule { row_bits: 32, ..BLURRED }, 63, 1024), 5);
+    compare(&gain(NOISY, 63, 1024), 5);
 }
 
 #[test]
@@ -196,10 +210,12 @@ fn a_usual_round_has_the_stated_cost() {
         let (_, requests, bytes) = search_unchecked(&shape, &sums, &hints);
         assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, stated));
     }
-    let shape = gain(BLURRED, 60, 240);
-    let (sums, hints, _) = draw_part(&shape, 6);
-    let (_, exchanges, bytes) = search(&shape, &sums, &hints);
-    assert_eq!((exchanges, bytes / (60 * 240)), (64, 173));
+    for (rule, stated) in [(BLURRED, (64, 173)), (NOISY, (65, 173))] {
+        let shape = gain(rule, 60, 240);
+        let (sums, hints, _) = draw_part(&shape, 6);
+        let (_, exchanges, bytes) = search(&shape, &sums, &hints);
+        assert_eq!((exchanges, bytes / (60 * 240)), stated);
+    }
 }
 
 #[test]
@@ -230,8 +246,10 @@ fn the_winner_has_nearly_the_best_gain_and_its_values() {
         let is_large =
             |[_, hl, rows]: &&[i64; 3]| *hl.min(&(h - hl)) >= 5 * UNIT / 4 && has_rows(*rows);
         let best = candidates.iter().filter(is_large).map(gain).fold(0.0, f64::max);
-        let found =
-            RULE.read_decision(40, RULE.decide_vartime(&node, &NodeHints::default(), [0; 3]));
+        let found = RULE.read_decision(
+            40,
+            RULE.decide_vartime(&node, &NodeHints::default(), &NodeNoise::default()),
+        );
         let Some(winner) = found.winner.map(|winner| candidates[winner]) else {
             assert!(best < 4.4 * UNIT as f64 + 0.1 * worth(g, h), "{node:?}");
             assert_eq!(found.values, [0.0; 3]);
@@ -251,10 +269,11 @@ fn the_winner_has_nearly_the_best_gain_and_its_values() {
 fn one_server_can_neither_predict_nor_lower_the_noise() {
     let nodes = 20_000;
     let [m, a, s] = draw_lots(&gain(BLURRED, nodes, 1));
-    let none = NoiseLots::derive(&Secret::new([0; 32]), nodes, nodes);
+    let none = m.clone().without_value_noise();
     let in_rows = |lots: [&NoiseLots; 3]| {
-        let noise = NoiseLots::combine(&lots.map(Clone::clone), 11).concat();
-        Vec::from_iter(noise.iter().map(|noise| *noise as f64 / UNIT as f64))
+        let noise = NoiseLots::combine(&lots.map(Clone::clone), 11);
+        let values = noise.into_iter().flat_map(|node| node.values);
+        Vec::from_iter(values.map(|noise| noise as f64 / UNIT as f64))
     };
     let multiply =
         |a: &[f64], b: &[f64]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>() / a.len() as f64;

@@ -14,7 +14,7 @@ use super::gates::{Circuit, Gate, Wire};
 use super::inputs::NodeWords;
 use super::lanes::{Wiped, Wires, combine, draw, take, xor_into};
 use super::rule::{NodeHints, SplitRule};
-use super::{MalformedStep, NoiseLots, RunSecret, SearchRule, SearchShape, count_node_words};
+use super::{MalformedStep, NoiseLots, RunSecret, SearchRule, SearchShape};
 use crate::fe::keystream::Keystream;
 
 type Word = Wrapping<u64>;
@@ -151,7 +151,7 @@ impl Evaluator {
             return Err(MalformedStep);
         };
         let (nodes, width) =
-            (shape.part(part).ok_or(MalformedStep)?, count_node_words(shape.candidates));
+            (shape.part(part).ok_or(MalformedStep)?, rule.count_node_words(shape.candidates));
         let shares = shares.get(nodes.start * width..nodes.end * width).ok_or(MalformedStep)?;
         let shape = SearchShape { nodes: nodes.len(), ..*shape };
         let circuit = shape.build(2);
@@ -205,7 +205,13 @@ impl Evaluator {
 
     fn read_words(&self) -> NodeWords<'_> {
         let is_lead = self.role == EvaluatorRole::Aggregator;
-        NodeWords { shape: self.shape, words: &self.shares, is_lead, hints: &self.hints }
+        NodeWords {
+            shape: self.shape,
+            words: &self.shares,
+            noise: &[],
+            is_lead,
+            hints: &self.hints,
+        }
     }
 
     /// Returns this role's next shares of products of masks.

@@ -105,6 +105,7 @@ impl Servers {
             value_octaves: 6,
             has_directions: false,
             noise_bits: 0,
+            sum_noise: None,
         });
         let (sums, hints) = ([5, curvature, 40, 30, 0x101], [NodeHints::default()]);
         let shape = SearchShape { rule, nodes: 1, candidates: 1 };

@@ -84,6 +84,7 @@ impl CheckedEvaluator {
         let lots = if shape.rule.has_lots() { shape.nodes } else { 0 };
         if inputs.words.iter().any(|own| own.len() != words)
             || inputs.lots.iter().any(|own| own.count_nodes() != lots)
+            || inputs.lots.iter().any(|own| own.sums.len() != shape.count_noisy_words())
             || inputs.hints.len() != hints
         {
             return Err(MalformedStep);
@@ -133,7 +134,8 @@ impl CheckedEvaluator {
     fn read_words(&self, slot: usize) -> NodeWords<'_> {
         let is_lead = self.server.shares()[slot] == Share::AggregatorAndSearcher;
         let hints = if is_lead { self.inputs.hints.as_slice() } else { &[] };
-        NodeWords { shape: self.shape, words: &self.inputs.words[slot], is_lead, hints }
+        let (words, noise) = (&self.inputs.words[slot], &self.inputs.lots[slot].sums);
+        NodeWords { shape: self.shape, words, noise, is_lead, hints }
     }
 
     /// Returns the length of every server's message in the next exchange, or `None` after the last.
