@@ -55,6 +55,7 @@
 //! | `Certificates` | R19 |
 //! | `OutputSalt` | R20 |
 //! | `RequireChecked` | R21 |
+//! | `SumNoise` | R22 |
 //! | `SumTag` | P16 |
 //! | `JobKeyCertified` | P15 |
 //! | `HybridKey` | A16 |
@@ -230,11 +231,13 @@ pub enum LaterCheck {
     RequireChecked = 55,
     /// A standby keeps only positions from acknowledged commits.
     AcknowledgedCommit = 56,
+    /// The servers add noise to every sum that a search compares.
+    SumNoise = 57,
 }
 
 impl LaterCheck {
     /// All later checks.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::ValueNoise,
         Self::InputTags,
         Self::TagKeyId,
@@ -249,6 +252,7 @@ impl LaterCheck {
         Self::Certificates,
         Self::OutputSalt,
         Self::RequireChecked,
+        Self::SumNoise,
         Self::AcknowledgedCommit,
     ];
 

@@ -17,7 +17,7 @@ pub use crate::workload::boost::count_noise::CountNoise;
 pub use crate::workload::boost::kind::TreeKind;
 pub use crate::workload::boost::rules::{
     BLURRED_EDITION, Binning, Growth, LAST_EDITION, PRIVATE_EDITION, SEALED_EDITION,
-    SEQUENTIAL_EDITION, Splitting, TreeRules,
+    SEQUENTIAL_EDITION, Splitting, TreeRules, choose_sealed_edition,
 };
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, are_ends, centre_range, find_ends, power_above,

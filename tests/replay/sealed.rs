@@ -32,6 +32,8 @@ fn workload() -> Workload {
         trees: 4,
         depth: 2,
         sketch: false,
+        // The parties check the trees themselves, so the splits must not depend on secret noise.
+        edition: 6,
         ..BoostSpec::default_for(schema).with_sealed_defaults()
     };
     Workload::Boost(spec).settled(&JobTerms { parties: 3, ..JobTerms::default() })

@@ -9,7 +9,7 @@ import pytest
 
 import quorate_client as quorate
 
-SEALED_EDITION = 6
+SEALED_EDITION = 8
 RNG = np.random.default_rng(0)
 ROWS = pd.DataFrame({"a": RNG.normal(size=1500)}).assign(y=lambda rows: (rows["a"] > 0) * 1)
 SCHEMA = quorate.Schema.infer(ROWS, "y")

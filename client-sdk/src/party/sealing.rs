@@ -3,6 +3,7 @@
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 
+use quorate_protocols::internal::TreeKind;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -64,6 +65,12 @@ impl PartyCore {
             let detail = format!(
                 "{EXACT_VALUES_REVEAL}, and no party can verify them; --max-sealed-trainings and --require-verified reject such jobs"
             );
+            self.report(&PartyEvent::DataNote { detail });
+        } else if let Some(risk) =
+            manifest.workload.tree_kind().and_then(TreeKind::describe_replaced)
+        {
+            let detail =
+                format!("{risk}; ask for a new model from upgraded services, without an edition");
             self.report(&PartyEvent::DataNote { detail });
         }
     }

@@ -26,7 +26,6 @@ use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec,
 use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource, PreparedData};
 use crate::faults::FaultSchedule;
 use crate::fleet::{COLLUDERS, K_MIN};
-use crate::folder::write_json;
 use crate::harness::{DemoHarness, start_parties};
 use crate::supervisor::until_stopped;
 use crate::watch::watch;
@@ -184,7 +183,10 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
         let stores =
             ["aggregator", "authority-a", "authority-b"].map(|role| out.join(role).join("store"));
         value_noise = rounds.read_noise(stores).await?;
-        write_json(&out.join(plain::NOISE_FILE), &value_noise)?;
+        // A million numbers, which nobody reads by eye.
+        let file = out.join(plain::NOISE_FILE);
+        std::fs::write(&file, serde_json::to_vec(&value_noise)?)
+            .with_context(|| format!("cannot write {}", file.display()))?;
     }
     drop(fleet);
 

@@ -1,6 +1,6 @@
 //! The other process of a check: it trains in the clear from the banks' files and the recorded
 //! sets, and never sees an update or an opened sum. Of sealed trees it takes the bins and the initial score from `model.json`,
-//! because they carry noise, and the noise of the values from `noise.json`.
+//! because they carry noise, and the noise of the nodes from `noise.json`.
 //!
 //! Of a vertical job it gets the parties' files and seeds, and never sees a score, a product or a
 //! weight; of a payments job files, seeds and row ids, and never a count or a score.

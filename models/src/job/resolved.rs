@@ -4,11 +4,11 @@ use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::schemes;
 use quorate_crypto::sum::{Family, PadSuite, Ring, SchemeInfo};
+use quorate_protocols::internal::TreeKind;
 use quorate_protocols::job::{
     AuthorityKey, Deadlines, MANIFEST_VERSION, Manifest, Privacy, ThresholdSpec,
 };
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::sealed::EXACT_VALUES_REVEAL;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, Workload};
 use quorate_protocols::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, sealed, threshold};
@@ -49,9 +49,9 @@ impl Job {
     /// or whose noise costs much.
     #[must_use]
     pub fn warn_of_exact_trees(&self) -> Option<String> {
-        if self.workload.opens_exact_values() {
+        if let Some(risk) = self.workload.tree_kind().and_then(TreeKind::describe_replaced) {
             return Some(format!(
-                "{EXACT_VALUES_REVEAL}; to leak less, upgrade all services and parties, and train a \
+                "{risk}; to leak less, upgrade all services and parties, and train a \
                  new model without naming an edition. Only private trees (--epsilon) bound the leak"
             ));
         }

@@ -247,7 +247,7 @@ mod tests {
     fn sealed_trees_take_their_defaults_only_for_omitted_keys() {
         let unlimited = BoostSpec { max_rows: ALL_ROWS / 3, ..exact() };
         let sealed = unlimited.clone().with_sealed_defaults();
-        for (general, boost) in [("format = 2", ""), ("sealed = true", ""), ("", "edition = 6")] {
+        for (general, boost) in [("format = 2", ""), ("sealed = true", ""), ("", "edition = 8")] {
             assert_eq!(settle(read(general, boost), true), (sealed.clone(), None));
         }
         // These are the defaults of exact trees.
@@ -258,7 +258,11 @@ mod tests {
     #[test]
     fn sealed_trees_get_the_latest_edition_that_the_services_and_the_author_allow() {
         for (boost, latest, expected) in [
-            ("", 6, Some((6, 1000, false))),
+            ("", 8, Some((8, 1000, false))),
+            ("", 7, Some((6, 1000, true))),
+            ("", 6, Some((6, 1000, true))),
+            ("edition = 6", 8, Some((6, 1000, true))),
+            ("edition = 8", 7, None),
             ("", 5, Some((5, 64, true))),
             ("edition = 5", 6, Some((5, 64, true))),
             ("edition = 6", 5, None),

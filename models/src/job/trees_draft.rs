@@ -1,6 +1,6 @@
 //! Implements the table `[boost]` as its author wrote it.
 
-use quorate_protocols::internal::BLURRED_EDITION;
+use quorate_protocols::internal::{LAST_EDITION, choose_sealed_edition};
 use quorate_protocols::workload::{BoostSpec, RealTarget, Schema, Splits, Workload};
 use serde::{Deserialize, Deserializer};
 
@@ -148,7 +148,7 @@ impl TreesDraft {
     pub(super) fn to_sealed(&self, latest: u8) -> BoostSpec {
         let written = self.to_spec();
         let edition =
-            if written.is_sealed() { written.edition } else { latest.min(BLURRED_EDITION) };
+            if written.is_sealed() { written.edition } else { choose_sealed_edition(latest) };
         let defaults = BoostSpec { edition, ..written }.with_sealed_defaults();
         BoostSpec { edition, ..self.fill_for_weights(defaults) }.into_sealed()
     }
@@ -165,8 +165,11 @@ impl TreesDraft {
     }
 
     /// A kept row that stands for many makes chance look like a gain, and scores too high.
-    /// `benches/peers/weights.py` measures this.
+    /// `benches/peers/weights.py` measures this. Trees with noisy sums count such a row once.
     fn fill_for_weights(&self, mut defaults: BoostSpec) -> BoostSpec {
+        if defaults.tree_kind().has_noisy_sums() {
+            return self.fill(defaults);
+        }
         let [other, positive] = [0, 1].map(|label| self.schema.most_weight_of(label));
         let sampling = (other / positive).clamp(1.0, MOST_SAMPLING);
         defaults.l2 += sampling - 1.0;
@@ -177,7 +180,7 @@ impl TreesDraft {
     /// Lists the keys that sealing would change, as `key = value`.
     pub(super) fn list_sealed_defaults(&self) -> Vec<String> {
         let [old, new] =
-            [self.to_spec(), self.to_sealed(BLURRED_EDITION)].map(|trees| serde_json::json!(trees));
+            [self.to_spec(), self.to_sealed(LAST_EDITION)].map(|trees| serde_json::json!(trees));
         let differing =
             OPEN_KEYS.into_iter().filter(|key| *key != "edition" && old[key] != new[key]);
         differing.map(|key| format!("{} = {}", standard_key(key), new[key])).collect()

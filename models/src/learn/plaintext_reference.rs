@@ -53,10 +53,11 @@ pub fn replay(
 /// Retrains sealed trees in the clear over all `datasets`, and returns the final state.
 ///
 /// The bins, the initial score and the choice of the best trees carry the servers' noise, so they come from the job's `model`.
-/// From edition 6 on, so do the values of the nodes, and only the splits are found again.
+/// In edition 6, so do the values of the nodes, and only the splits are found again.
 ///
 /// # Errors
 /// [`LearnError::State`] unless workload and model are boosted trees that are not private, and otherwise as [`replay`].
+/// [`LearnError::Data`] for edition 8, of which nothing can be found again without the servers' secret noise.
 pub fn replay_sealed(
     workload: &Workload,
     code: &FixedPoint,
@@ -102,6 +103,11 @@ pub fn replay_sealed_with(
     };
     if spec.is_private() {
         return Err(LearnError::State);
+    }
+    if spec.tree_kind().has_noisy_sums() && matches!(values, ValueSource::Model) {
+        let why = "the splits of these trees carry the servers' secret noise, so no reference finds them again; \
+                   check the job with `quorate verify`";
+        return Err(LearnError::Data(why.to_owned()));
     }
     let (mut state, first) = match workload {
         Workload::Next(next) => (next.state.clone(), 0),

@@ -116,6 +116,7 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     assert_says(&dossier, &[limits, "parties</th><td>about 3", "figures are approximate"]);
     for page in [card, dossier] {
         assert!(!page.contains("sums are exact") && !page.contains("can rebuild"), "{page}");
+        assert_says(&page, &["fixed noise on every sum", "splits and values carry noise"]);
     }
 
     world.run("log export --store agg --out logs");

@@ -44,7 +44,7 @@ fn weights_dates_and_amounts_work_from_the_schema_to_the_alerts() {
     let trees = &model["workload"]["boost"];
     let settings = ["depth", "patience", "held_out_permille"].map(|key| trees[key].clone());
     assert_eq!(settings, [2, 20, 200]);
-    assert_eq!([&trees["l2"], &trees["gamma"]], [29.0, 20.0]);
+    assert_eq!([&trees["l2"], &trees["gamma"]], [10.0, 1.0]);
     let columns = trees["schema"]["columns"].as_array().unwrap().iter();
     let roles: Vec<&Value> = columns.filter_map(|column| column["kind"].get("role")).collect();
     let weight = json!({ "weight": { "max": 20.0, "max_positive": 1.0 } });

@@ -27,7 +27,7 @@ pub(super) fn choose_settings(shared: &BoostSpec, schema: Schema, rows: usize) -
         depth: OWN_DEPTH,
         // Waiting for the previous tree costs a party on its own nothing.
         edition: SEQUENTIAL_EDITION,
-        class_weights: shared.class_weights.clone(),
+        class_weights: shared.list_class_weights(),
         max_rows: (rows as u64).max(MIN_TABLE_ROWS),
         ..plain.with_exact_defaults()
     }

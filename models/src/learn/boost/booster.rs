@@ -362,7 +362,7 @@ fn judge_row(spec: &BoostSpec, scores: &[i64], label: u32) -> (f64, Vec<f64>) {
     }
     let chances = leanings(spec, scores);
     let odds = match (scores, chances.as_slice()) {
-        ([score], _) if spec.class_weights.is_empty() => vec![*score as f64 * SCORE_UNIT],
+        ([score], _) if !spec.weighs_classes() => vec![*score as f64 * SCORE_UNIT],
         ([_], [other, own]) => vec![libm::log(own / other)],
         _ => chances.iter().map(|p| libm::log(p / (1.0 - p))).collect(),
     };

@@ -246,7 +246,7 @@ pub fn leanings(spec: &BoostSpec, scores: &[i64]) -> Vec<f64> {
         (Some(target), [score]) => {
             vec![target.offset + spec.score_unit() * (*score as f64 * SCORE_UNIT)]
         }
-        _ if spec.class_weights.is_empty() => probabilities(scores),
+        _ if !spec.weighs_classes() => probabilities(scores),
         _ => probabilities(&unweighted(spec, scores)),
     }
 }

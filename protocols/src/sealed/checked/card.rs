@@ -16,11 +16,11 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
         super::super::CARD.guarantees[2],
     ],
-    utility: "Each tree chooses among about eight thresholds of a column, and its values are rounded and carry noise. \
+    utility: "Each tree chooses among about eight thresholds of a column, by sums with noise, and its values are rounded. \
               The servers exchange about 38 requests per round.",
-    leakage: "one exact winner and up to three values with noise per node, and the counts with noise. From the winners of \
-              a few trainings, a party that invents its rows can rebuild the others' rows of a rare class. \
-              Like every model, the trees can reveal that a known row was used. Private trees \
+    leakage: "one winner and up to three values per node, and counts. All of them follow from sums with noise, which makes \
+              rebuilding rows hard but bounds nothing over many trainings. In edition 6, the winners are exact, and give \
+              the rows of a rare class away. Like every model, the trees can reveal that a known row was used. Private trees \
               open only winners and sums with noise, within their epsilon.",
     assumptions: &[
         "No two of the aggregator, the first authority and the second authority collude. Any two see the histograms.",

@@ -86,11 +86,15 @@ impl CheckedRound {
             SearchRule::Private(rule) => {
                 NoiseLots::derive_gumbels(&seed, rule, (nodes, self.shape.candidates))
             }
-            // R8
-            SearchRule::Gain(_) if LaterCheck::ValueNoise.is_disabled() => {
-                NoiseLots::derive(&seed, nodes, nodes)
+            SearchRule::Gain(_) => {
+                match NoiseLots::derive(&seed, &part.shape, of_loss.is_some().into()) {
+                    // R8
+                    lots if LaterCheck::ValueNoise.is_disabled() => lots.without_value_noise(),
+                    // R22
+                    lots if LaterCheck::SumNoise.is_disabled() => lots.without_sum_noise(),
+                    lots => lots,
+                }
             }
-            SearchRule::Gain(_) => NoiseLots::derive(&seed, nodes, of_loss.is_some().into()),
         };
         Ok(PartNoise { lots, counts, loss })
     }
@@ -111,7 +115,7 @@ impl CheckedRound {
     }
 }
 
-/// Returns the noise in the values of a round that begins with `state`, given the secret keys of the
+/// Returns the noise in the nodes of a round that begins with `state`, given the secret keys of the
 /// aggregator, the searcher and the dealer. Only a reference has these.
 ///
 /// # Errors
@@ -165,7 +169,7 @@ pub fn open_in_clear(
                 .zip(plan.hints.iter().skip(part.nodes.start))
                 .zip(NoiseLots::combine(&lots, rule.noise_bits));
             decisions.extend(
-                nodes.map(|((node, hints), noise)| rule.decide_vartime(node, hints, noise)),
+                nodes.map(|((node, hints), noise)| rule.decide_vartime(node, hints, &noise)),
             );
         } else {
             let gumbels = NoiseLots::add_gumbels(&lots);

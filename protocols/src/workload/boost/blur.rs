@@ -1,20 +1,31 @@
-//! Implements the size of the noise in sealed values, and the bound on a row that it relies on.
+//! Implements the size of the noise in sealed sums and values, and the bound on a row that it relies on.
 //!
 //! A member who invents its rows can silence the others' common rows, so that each value counts
 //! their rare ones. The noise hides these counts as long as no row moves G by more than its weight.
 //! A class's gradient is at most 1 anyway. A number's residual is divided by a public *reach* and
 //! clipped to 1, which is the gradient of Huber's loss (Annals of Mathematical Statistics, 1964).
+//!
+//! A kept negative row can stand for many, and noise for that weight would drown the positive rows.
+//! So trees with noisy sums train on the rows as sampled, and correct the odds afterwards (Prentice
+//! and Pyke, Biometrika 1979).
 
-use quorate_crypto::search::MOST_NOISE_BITS;
+use quorate_crypto::search::{MOST_NOISE_BITS, SumNoise};
 
 use super::kind::TreeKind;
 use super::{Boost, BoostSpec, SCORE_BITS};
 use crate::payload::SLOPE_BITS;
 use crate::workload::Workload;
 
-/// A uniform term of the noise spans 2^this rows, which gives a deviation of 6.5 rows.
+/// A uniform term of a value's noise spans 2^this rows, which gives a deviation of 6.5 rows.
 /// `docs/leakage.md` has the measurements.
 const TERM_BITS: u32 = 3;
+/// The density of one share's noise in a sum halves over so many rows. That gives a deviation of 4.6
+/// rows, and of 8 for all three shares.
+const STEP_ROWS: f64 = 2.25;
+/// The largest length of a row's second derivatives over several classes, which three reach.
+const SEVERAL_CURVATURES: f64 = 0.77;
+/// What the choice adds to `l2`, in rows. On a lighter side, the noise outweighs the rows.
+const EXTRA_L2: f64 = 200.0;
 /// Rows for which the unit of the sums always leaves room, so that the noise fits too.
 pub(super) const NOISE_ROWS: u64 = 128;
 
@@ -93,7 +104,59 @@ impl BoostSpec {
         self.is_blurred() && self.real.is_some()
     }
 
-    /// Returns the bits of a term of the noise, if parties drop so many bits from their sums.
+    /// Returns the factor by which a class counts less, so that none of its rows outweighs the
+    /// heaviest positive row.
+    pub(super) fn lighten(&self, class: usize) -> f64 {
+        match self.tree_kind().has_noisy_sums() {
+            true => self.schema.most_weight_of(1) / self.schema.most_weight_of(class),
+            false => 1.0,
+        }
+    }
+
+    /// Returns whether the classes count differently, so that scores need a [shift](Self::shift).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn weighs_classes(&self) -> bool {
+        !self.class_weights.is_empty() || self.lighten(0) < 1.0
+    }
+
+    /// Returns the `class_weights` with which the scores of exact trees mean the same as these.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn list_class_weights(&self) -> Vec<f64> {
+        let lightening = self.lighten(0);
+        match *self.class_weights {
+            [] if lightening < 1.0 => vec![1.0, 1.0 / lightening],
+            [other, positive] => vec![other, positive / lightening],
+            _ => self.class_weights.clone(),
+        }
+    }
+
+    /// Returns the most that so many rows add to a sum.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a cast saturates")]
+    pub(super) fn bound_sum(&self, rows: u64) -> u64 {
+        match self.tree_kind().has_noisy_sums() {
+            true => rows.saturating_mul(self.schema.most_weight_of(1).ceil() as u64),
+            false => self.schema.weigh_rows(rows),
+        }
+    }
+
+    /// Returns what the choice of a split adds to `l2`.
+    pub(super) fn find_extra_l2(&self) -> f64 {
+        match self.tree_kind().has_noisy_sums() {
+            true => EXTRA_L2 * self.schema.most_weight_of(1),
+            false => 0.0,
+        }
+    }
+
+    /// Returns the length of the gradients that the noise hides. With several classes, a row can
+    /// add its weight to one output, and take it from another.
+    fn bound_row(&self) -> f64 {
+        let has_several = self.outputs() > 1 && self.tree_kind().has_noisy_sums();
+        self.schema.most_weight_of(1) * if has_several { core::f64::consts::SQRT_2 } else { 1.0 }
+    }
+
+    /// Returns the bits of a term of the values' noise, if parties drop so many bits from their sums.
     ///
     /// # Security
     /// The noise grows with the largest weight of a positive row, and no setting lowers it. It also
@@ -102,10 +165,25 @@ impl BoostSpec {
         if !self.is_blurred() {
             return 0;
         }
-        let weight = self.schema.most_weight_of(1);
-        let weight_bits = (0..u64::BITS).find(|bits| (1u64 << bits) as f64 >= weight);
+        let weight_bits = (0..u64::BITS).find(|bits| (1u64 << bits) as f64 >= self.bound_row());
         let row_bits = SLOPE_BITS + weight_bits.unwrap_or(u64::BITS);
         (TERM_BITS + row_bits.saturating_sub(dropped_bits.into())).min(MOST_NOISE_BITS)
+    }
+
+    /// Returns the noise in the sums that the choice compares, if a row of weight 1 has this `unit`.
+    ///
+    /// # Security
+    /// One share's draw must suffice, because a server knows the other two. It also covers the last
+    /// bit of a sum.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "below 2^31")]
+    pub(super) fn find_sum_noise(&self, unit: f64) -> Option<SumNoise> {
+        let step = |row: f64| ((row * unit).max(1.0) * STEP_ROWS).ceil() as u32;
+        let curvature = if self.outputs() > 1 { SEVERAL_CURVATURES } else { self.most_curvature() };
+        self.tree_kind().has_noisy_sums().then(|| SumNoise {
+            gradient_step: step(self.bound_row()),
+            curvature_step: step(curvature * self.schema.most_weight_of(1)),
+            extra_l2: (self.find_extra_l2() * unit).round() as i64,
+        })
     }
 }
 
@@ -135,25 +213,44 @@ mod tests {
     use crate::workload::{Column, ColumnKind, ColumnRole, JobTerms, Schema, WeightBounds};
 
     #[test]
-    fn no_setting_lowers_the_noise_below_that_of_the_heaviest_positive_row() {
+    fn no_setting_lowers_the_noise_below_that_of_the_heaviest_row() {
         let column = |name: &str, kind| Column { name: name.into(), kind };
-        for (weight, max_rows) in [1.0, 1.5, 1000.0]
+        let weights = [(1.0, None), (1.5, None), (1000.0, None), (1000.0, Some(2.0))];
+        let tables = [1, 1000, 1 << 20, 1 << 30].map(|rows| [(rows, 0), (rows, 2), (rows, 3)]);
+        for ((weight, positive), &(max_rows, classes)) in weights
             .into_iter()
-            .flat_map(|weight| [1, 1000, 1 << 20, 1 << 30].map(|max_rows| (weight, max_rows)))
+            .flat_map(|own| tables.as_flattened().iter().map(move |table| (own, table)))
         {
-            let role = ColumnRole::Weight(WeightBounds::new(weight, None));
+            let role = ColumnRole::Weight(WeightBounds::new(weight, positive));
             let columns = vec![
                 column("x", ColumnKind::Numeric { offset: 0.0, scale_log2: 0 }),
                 column("w", ColumnKind::Role(role)),
             ];
-            let classes = vec!["0".into(), "1".into()];
+            let (outputs, classes) =
+                (classes, (0..classes).map(|own: u8| own.to_string()).collect());
             let trees = BoostSpec::default_for(Schema { columns, target: "t".into(), classes });
             let trees = BoostSpec { max_rows, ..trees.into_sealed() }
                 .with_room(&JobTerms { parties: 3, ..JobTerms::default() });
+            let of_class = |class| trees.weight(class) * trees.schema.most_weight_of(class);
+            let heaviest = of_class(0).max(of_class(1));
+            assert_eq!(heaviest, positive.filter(|_| outputs == 2).unwrap_or(weight));
+            let (gradient, curvature) = match outputs {
+                0 => (1.0, 1.0),
+                2 => (1.0, 0.25),
+                _ => (2.0f64.sqrt(), 3.0f64.sqrt() * 4.0 / 9.0),
+            };
             for dropped in trees.allow_dropped_bits() {
-                let bits = trees.split_rule(dropped).noise_bits + u32::from(dropped);
-                let rows = libm::exp2(f64::from(bits) - f64::from(SLOPE_BITS));
-                assert!(rows >= 8.0 * weight, "{rows} for {weight} and {max_rows}");
+                let rule = trees.split_rule(dropped);
+                let SumNoise { gradient_step, curvature_step, .. } = rule.sum_noise.unwrap();
+                let unit = libm::exp2(f64::from(SLOPE_BITS) - f64::from(dropped));
+                for (size, rows, row, most) in [
+                    (1 << rule.noise_bits, 8.0, gradient, 1 << 26),
+                    (gradient_step, 2.25, gradient, 1 << 23),
+                    (curvature_step, 2.25, curvature, 1 << 23),
+                ] {
+                    let least = rows * (heaviest * row * unit).max(1.0);
+                    assert!(f64::from(size) >= least && size <= most, "{size} for {trees:?}");
+                }
             }
         }
     }

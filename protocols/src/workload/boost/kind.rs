@@ -15,6 +15,8 @@ pub enum TreeKind {
     SealedExactValues,
     /// Exact splits, and values with noise.
     SealedExactSplits,
+    /// Splits and values from sums with fixed noise.
+    Sealed,
     /// Splits and values with differential privacy.
     Private,
 }
@@ -25,7 +27,9 @@ impl TreeKind {
     pub const fn is_sealed(self) -> bool {
         match self {
             Self::Exact => false,
-            Self::SealedExactValues | Self::SealedExactSplits | Self::Private => true,
+            Self::SealedExactValues | Self::SealedExactSplits | Self::Sealed | Self::Private => {
+                true
+            }
         }
     }
 
@@ -35,7 +39,31 @@ impl TreeKind {
     pub const fn is_blurred(self) -> bool {
         match self {
             Self::Exact | Self::SealedExactValues | Self::Private => false,
-            Self::SealedExactSplits => true,
+            Self::SealedExactSplits | Self::Sealed => true,
+        }
+    }
+
+    /// Returns whether every sum gets fixed noise before a comparison depends on it.
+    #[must_use]
+    pub const fn has_noisy_sums(self) -> bool {
+        match self {
+            Self::Exact | Self::SealedExactValues | Self::SealedExactSplits | Self::Private => {
+                false
+            }
+            Self::Sealed => true,
+        }
+    }
+
+    /// Describes what a replaced kind of sealed trees gives away.
+    #[must_use]
+    pub const fn describe_replaced(self) -> Option<&'static str> {
+        match self {
+            Self::Exact | Self::Sealed | Self::Private => None,
+            Self::SealedExactValues => Some(crate::sealed::EXACT_VALUES_REVEAL),
+            Self::SealedExactSplits => Some(
+                "these sealed trees have edition 6, whose splits carry no noise, so a party that \
+                 invents rows can rebuild the others' rows of a rare class, such as frauds",
+            ),
         }
     }
 
@@ -49,6 +77,9 @@ impl TreeKind {
             }
             Self::SealedExactSplits => {
                 "fixed noise on the values and the counts, but none on the splits; it draws on no privacy budget"
+            }
+            Self::Sealed => {
+                "fixed noise on every sum, before a split or a value depends on it; it draws on no privacy budget"
             }
             Self::Private => {
                 "noise on every split, value and count, which follows from the epsilon"
@@ -67,6 +98,11 @@ impl TreeKind {
             Self::SealedExactSplits => {
                 "The servers check each other, so one that cheats can only stop the job or bias its own noise. \
                  A party that invents its rows can steer the splits, and rebuild the cases of the others from them."
+            }
+            Self::Sealed => {
+                "The servers check each other, so one that cheats can only stop the job or bias its own noise. \
+                 A party that invents its rows can steer the splits, and learns more about the cases of the others \
+                 with each training."
             }
             Self::Private => {
                 "The servers check each other, so one that cheats can only stop the job or bias its own noise."

@@ -140,8 +140,8 @@ pub struct BoostSpec {
     /// `0.0`. Limits: 0 to 10^6.
     #[serde(default)]
     pub gamma: f64,
-    /// Minimum number of rows in a bin, over all parties. Sealed trees also need this many rows on
-    /// each side of a split. A leaf of exact trees has at least 4 rows, or with noise at least
+    /// Minimum number of rows in a bin, over all parties. In sealed trees, it also sets the least sum of
+    /// second derivatives on each side of a split, after noise. A leaf of exact trees has at least 4 rows, or with noise at least
     /// `min_rows`. Default: `20`. Limits: 1 to 2^30, or to 2^20 for sealed trees.
     #[serde(default = "defaults::min_rows")]
     pub min_rows: u32,
@@ -168,7 +168,7 @@ pub struct BoostSpec {
     #[serde(default)]
     pub seed: u64,
     /// [Version of the rules](upgrading.md#editions-of-boosted-trees) for bins, leaves and the
-    /// order of growth. Existing jobs and models keep their version. Default: 6 for sealed trees, 7
+    /// order of growth. Existing jobs and models keep their version. Default: 8 for sealed trees, 7
     /// for private trees, otherwise 2 to 4.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
@@ -285,7 +285,7 @@ impl BoostSpec {
     #[must_use]
     pub fn shift(&self, class: usize) -> f64 {
         let first = if self.outputs() == 1 { self.weight(0) } else { 1.0 };
-        if self.class_weights.is_empty() { 0.0 } else { libm::log(self.weight(class) / first) }
+        if self.weighs_classes() { libm::log(self.weight(class) / first) } else { 0.0 }
     }
 
     /// What a score of 1 stands for: 1, or twice the scale of a target that is a number, whose trees are grown on halves
@@ -373,7 +373,7 @@ impl BoostSpec {
     #[must_use]
     pub fn weight(&self, class: usize) -> f64 {
         let most = self.class_weights.iter().copied().fold(0.0, f64::max);
-        self.class_weights.get(class).map_or(1.0, |weight| weight / most)
+        self.class_weights.get(class).map_or(1.0, |weight| weight / most) * self.lighten(class)
     }
 
     /// Nodes whose sums a round opens, of a level from 0: of two children one, since the other one has the rest; both
@@ -686,6 +686,7 @@ impl Summed for BoostSpec {
             TreeKind::SealedExactSplits => {
                 describe_sealed("splits are exact and whose values carry noise")
             }
+            TreeKind::Sealed => describe_sealed("splits and values carry noise"),
             TreeKind::Private => format!(
                 "{trees} private trees, and counts of each numeric column and of each class. All of these carry the servers' \
                  noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload"

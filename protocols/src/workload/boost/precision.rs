@@ -31,9 +31,9 @@ impl BoostSpec {
             clippy::cast_sign_loss,
             reason = "a cast saturates"
         )]
-        let penalty = (2.0 * self.l2).ceil() as u64;
+        let penalty = (2.0 * (self.l2 + self.find_extra_l2())).ceil() as u64;
         let rows = if self.is_blurred() { rows.max(NOISE_ROWS) } else { rows };
-        let largest = self.schema.weigh_rows(rows).saturating_add(penalty);
+        let largest = self.bound_sum(rows).saturating_add(penalty);
         let bits = u64::BITS - largest.saturating_sub(1).leading_zeros();
         u8::try_from((bits + SLOPE_BITS).saturating_sub(SUM_BITS)).unwrap_or(u8::MAX)
     }
@@ -59,7 +59,7 @@ impl BoostSpec {
             return MAX_PARTIES.into();
         }
         let rows = 1u64 << (SUM_BITS - SLOPE_BITS + u32::from(self.most_dropped_bits()));
-        (rows / self.schema.weigh_rows(self.max_rows).max(1)).clamp(1, MAX_PARTIES.into())
+        (rows / self.bound_sum(self.max_rows).max(1)).clamp(1, MAX_PARTIES.into())
     }
 
     /// Returns a party's word for its change of the validation loss.

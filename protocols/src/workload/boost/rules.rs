@@ -14,12 +14,14 @@ pub(super) const STAGGERED_EDITION: u8 = 3;
 pub const BOOST_EDITION: u8 = 4;
 /// The rules of sealed trees whose values are exact up to rounding.
 pub const SEALED_EDITION: u8 = 5;
-/// The rules of sealed trees whose values carry noise.
+/// The rules of sealed trees whose values carry noise, but whose splits are exact.
 pub const BLURRED_EDITION: u8 = 6;
 /// The rules of private trees: sealed trees with differential privacy.
 pub const PRIVATE_EDITION: u8 = 7;
+/// The rules of sealed trees in which every sum gets noise before anything depends on it.
+pub(super) const NOISY_SUMS_EDITION: u8 = 8;
 /// The highest edition that this version knows.
-pub const LAST_EDITION: u8 = PRIVATE_EDITION;
+pub const LAST_EDITION: u8 = NOISY_SUMS_EDITION;
 
 /// The rules that an edition stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +80,7 @@ impl TreeRules {
         use Binning::{Coarse, Fine, Noisy};
         use Growth::{Bundled, Sequential, Staggered};
         use Splitting::{Bounded, Plain};
-        use TreeKind::{Exact, Private, SealedExactSplits, SealedExactValues};
+        use TreeKind::{Exact, Private, Sealed, SealedExactSplits, SealedExactValues};
         let (binning, splitting, growth, names_trees, kind) = match trees.edition {
             SEQUENTIAL_EDITION => (Fine, Bounded, Sequential, true, Exact),
             STAGGERED_EDITION => (Fine, Bounded, Staggered, true, Exact),
@@ -86,9 +88,20 @@ impl TreeRules {
             SEALED_EDITION => (Noisy, Bounded, Bundled, true, SealedExactValues),
             BLURRED_EDITION => (Noisy, Bounded, Bundled, true, SealedExactSplits),
             PRIVATE_EDITION => (Noisy, Bounded, Sequential, true, Private),
+            NOISY_SUMS_EDITION => (Noisy, Bounded, Bundled, true, Sealed),
             _ => (Coarse, Plain, Sequential, false, Exact),
         };
         Self { binning, splitting, growth, names_trees, kind }
+    }
+}
+
+/// Returns the edition of new sealed trees, given the `latest` edition that all services know.
+#[must_use]
+pub const fn choose_sealed_edition(latest: u8) -> u8 {
+    match latest {
+        ..BLURRED_EDITION => latest,
+        BLURRED_EDITION..NOISY_SUMS_EDITION => BLURRED_EDITION,
+        NOISY_SUMS_EDITION.. => NOISY_SUMS_EDITION,
     }
 }
 

@@ -5,14 +5,14 @@
 
 use quorate_crypto::fe::pad::Pad;
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::search::{NodeHints, NodeNoise, SplitRule, count_node_words, log_steps};
+use quorate_crypto::search::{MOST_DISCOUNT, NodeHints, NodeNoise, SplitRule, log_steps};
 use quorate_crypto::sum::{Ring, SumScheme as _};
 
 use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
 use super::count_noise::CountNoise;
 use super::monotone::{Constraints, to_value};
-use super::rules::{BLURRED_EDITION, SEALED_EDITION};
+use super::rules::{NOISY_SUMS_EDITION, SEALED_EDITION};
 use super::splits::{LEAST_ROWS, round_leaf};
 use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep};
 use super::{ModelError, Splits, Workload, WorkloadError, default_rows, noisy_bins, real, within};
@@ -117,7 +117,12 @@ impl ModelState {
         let (spec, boost) = (workload.find_sealed(0)?.0, self.boost()?);
         let model = (&spec.schema, &spec.real, &boost.cuts, boost.base, boost.chosen(spec));
         let bytes = boost.find_unit().map_or_else(|| encode(&model), |unit| encode(&(model, unit)));
-        Some(hash_parts("quorate/sealed-model/1", &[&bytes]))
+        // With weights, the same scores mean other odds in the earlier editions.
+        let domain = match spec.tree_kind().has_noisy_sums() {
+            true => "quorate/sealed-model/2",
+            false => "quorate/sealed-model/1",
+        };
+        Some(hash_parts(domain, &[&bytes]))
     }
 }
 
@@ -129,17 +134,18 @@ impl BoostSpec {
     }
 
     /// Returns sealed trees with the same settings. Trees that are not yet sealed get the latest edition, which needs
-    /// services of version 0.6.0.
+    /// services of version 0.7.0.
     #[must_use]
     pub fn into_sealed(self) -> Self {
-        let edition = if self.is_sealed() { self.edition } else { BLURRED_EDITION };
+        let edition = if self.is_sealed() { self.edition } else { NOISY_SUMS_EDITION };
         Self { edition, pair_bits: 0, ..self }
     }
 
     /// Returns exact trees with the same settings.
     #[must_use]
     pub fn into_exact(self) -> Self {
-        Self { edition: self.choose_edition(), pair_bits: 0, ..self }
+        let class_weights = self.list_class_weights();
+        Self { edition: self.choose_edition(), pair_bits: 0, class_weights, ..self }
     }
 
     /// Returns sealed trees with the defaults that `docs/performance.md` measures.
@@ -262,9 +268,17 @@ impl BoostSpec {
         let fixed = |value: f64| (value * unit).round() as i64;
         // The gradients of a number are small if its range is much wider than its spread.
         let (value_bits, value_octaves) = if self.real.is_some() { (6, 16) } else { (5, 6) };
+        let sum_noise = self.find_sum_noise(unit);
+        // Without counts, H stands for the rows. A row of a rare class adds little to it, so a
+        // higher bound would keep a small group of such rows from ever being split off.
+        let rows = f64::from(self.min_rows) / if self.real.is_some() { 1.0 } else { 5.0 };
+        let least_rows = match sum_noise {
+            Some(_) => rows.max(LEAST_ROWS) * self.schema.most_weight_of(1),
+            None => LEAST_ROWS,
+        };
         SplitRule {
             l2: fixed(self.l2).max(1),
-            least_weight: fixed(LEAST_ROWS * self.most_curvature()),
+            least_weight: fixed(least_rows * self.most_curvature()).min(1 << 30),
             log_gamma: self.find_log_gamma(dropped_bits, 1.0),
             min_rows: self.min_rows,
             row_bits: (self.bound_parties() * u64::from(self.min_rows)).max(1).ilog2() + 2,
@@ -272,6 +286,7 @@ impl BoostSpec {
             value_octaves,
             has_directions: self.is_monotone(),
             noise_bits: self.count_noise_bits(dropped_bits),
+            sum_noise,
         }
     }
 
@@ -306,7 +321,11 @@ impl BoostSpec {
     /// Returns the words that a party uploads for each searched node.
     pub(super) fn count_searched_words(&self) -> u64 {
         let candidates = self.count_candidates();
-        (if self.is_private() { candidates } else { count_node_words(candidates) }) as u64
+        (if self.is_private() {
+            candidates
+        } else {
+            self.split_rule(0).count_node_words(candidates)
+        }) as u64
     }
 
     /// Returns the number of open words of a round of sealed trees. With early stopping, any round can be the last.
@@ -392,6 +411,7 @@ impl Boost {
         let [usual, own] = [1.0, self.find_reach(spec)]
             .map(|reach| spec.find_log_gamma(self.count_dropped_bits(spec), reach));
         let gamma_shift = u16::try_from(own - usual).unwrap_or(0);
+        let room = if spec.tree_kind().has_noisy_sums() { spec.count_candidates() } else { 0 };
         for (number, (iteration, level), nodes) in self.list_open_trees(spec) {
             let candidates = draw_candidates(spec, self, number);
             let mut discounts = GainDiscounts::new(spec, iteration, level + 1);
@@ -400,19 +420,21 @@ impl Boost {
             for node in nodes {
                 let mut of_column = |own: &[Candidate]| {
                     let steps = -discounts.draw().map_or(0, log_steps);
-                    let most = quorate_crypto::search::MOST_DISCOUNT;
                     core::iter::repeat_n(
-                        u16::try_from(steps).map_or(most, |own| own.min(most)),
+                        u16::try_from(steps).map_or(MOST_DISCOUNT, |own| own.min(MOST_DISCOUNT)),
                         own.len(),
                     )
                 };
                 // Each level of a category competes like a column of its own.
                 let columns = candidates.chunk_by(|a, b| a.column == b.column && !a.is_level);
+                let mut discounts = Vec::from_iter(columns.flat_map(&mut of_column));
+                // With noise, the room that no candidate fills could win.
+                discounts.resize(discounts.len().max(room), MOST_DISCOUNT);
                 hints.push(NodeHints {
                     is_root: node == 0,
                     is_known: spec.knows_value_at(level),
                     gamma_shift,
-                    discounts: columns.flat_map(&mut of_column).collect(),
+                    discounts,
                     directions: directions.clone(),
                 });
             }
@@ -426,13 +448,13 @@ impl Boost {
     #[must_use]
     pub fn reveal(&self, spec: &BoostSpec, sum: &[i64], noise: &[NodeNoise]) -> Vec<i64> {
         let rule = spec.split_rule(self.count_dropped_bits(spec));
-        let width = count_node_words(spec.count_candidates());
+        let width = rule.count_node_words(spec.count_candidates());
         let size = |words: u64| usize::try_from(words).unwrap_or(0);
         let (nodes, open) =
             sum.split_at(sum.len().saturating_sub(size(spec.count_open(self.round))));
-        let mut noise = noise.iter().copied();
+        let (mut noise, none) = (noise.iter(), NodeNoise::default());
         let decide = |(node, hints): (_, NodeHints)| {
-            rule.decide_vartime(node, &hints, noise.next().unwrap_or_default()).cast_signed()
+            rule.decide_vartime(node, &hints, noise.next().unwrap_or(&none)).cast_signed()
         };
         let mut words: Vec<i64> =
             nodes.chunks_exact(width).zip(self.list_hints(spec)).map(decide).collect();

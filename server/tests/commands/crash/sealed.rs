@@ -9,7 +9,6 @@ use std::sync::{Arc, Mutex};
 use quorate_client::launcher::value_noise::SealedCourse;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::plaintext_reference::replay_sealed;
 use quorate_client::table::Table;
 use quorate_protocols::workload::Workload;
 use quorate_tests::testbed::{PATIENCE, Testbed, wait_until};
@@ -133,12 +132,6 @@ fn finish_training(world: &mut Testbed) -> ModelFile {
     };
     assert_eq!(model.hash(), replay(SERVERS));
     assert_ne!(model.hash(), replay(["agg", "auth-1", "auth-1"]));
-    if model.workload.has_private_trees() {
-        return model;
-    }
-    // Without the keys, an auditor still finds every split again.
-    let audited = replay_sealed(&model.workload, &model.code, &model.state, &tables).unwrap();
-    assert_eq!(model.hash(), audited.hash());
     model
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use quorate_crypto::search::count_node_words;
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::sealed::{
@@ -54,12 +53,13 @@ pub(super) fn finish(
     let bits = boost.count_dropped_bits(spec);
     let (rule, dropped) = (spec.split_rule(bits), bits.into());
     let change = nodes.first().copied().filter(|_| spec.compares_loss_in(boost.round));
-    for (node, rows) in nodes.chunks_mut(count_node_words(spec.count_candidates())).zip(rest) {
+    for (node, rows) in nodes.chunks_mut(rule.count_node_words(spec.count_candidates())).zip(rest) {
         let (totals, sides) = node.split_at_mut(2);
         totals.iter_mut().for_each(|sum| *sum = shorten(*sum, dropped));
-        for [g, h, left] in sides.as_chunks_mut().0 {
-            [*g, *h, *left] =
-                [shorten(*g, dropped), shorten(*h, dropped), rule.pack_rows(*left, rows - *left)];
+        for side in sides.chunks_exact_mut(rule.count_side_words()) {
+            let (sums, left) = side.split_at_mut(2);
+            sums.iter_mut().for_each(|sum| *sum = shorten(*sum, dropped));
+            left.iter_mut().for_each(|left| *left = rule.pack_rows(*left, rows - *left));
         }
     }
     if let Some(change) = change {
@@ -68,12 +68,13 @@ pub(super) fn finish(
     Ok(body)
 }
 
-/// Writes G and H of a node, and the left side of each candidate. Returns the node's rows. The candidates of a column are in
-/// ascending order.
+/// Writes G and H of a node, and so many `side_words` of the left side of each candidate. Returns the node's rows. The
+/// candidates of a column are in ascending order.
 fn write_node(
     (layout, candidates): (&HistogramLayout, &[Candidate]),
     histogram: &[[i64; 3]],
     words: &mut [i64],
+    side_words: usize,
 ) -> i64 {
     let cells =
         |column: usize| &histogram[layout.columns[column].start..][..layout.columns[column].width];
@@ -82,17 +83,18 @@ fn write_node(
     let all = sum([0; 3], cells(0));
     let (totals, words) = words.split_at_mut(2);
     totals.copy_from_slice(&all[..2]);
-    let mut words = words.as_chunks_mut::<3>().0.iter_mut();
+    let mut words = words.chunks_exact_mut(side_words);
     for own in candidates.chunk_by(|a, b| a.column == b.column) {
         let (cells, mut below, mut first) = (cells(own[0].column as usize), [0; 3], 0);
         for (candidate, words) in own.iter().zip(&mut words) {
             let value = candidate.value as usize;
-            *words = if candidate.is_level {
+            let left = if candidate.is_level {
                 combine(all, cells[value], -1)
             } else {
                 below = sum(below, &cells[core::mem::replace(&mut first, value)..value]);
                 combine(below, cells[cells.len() - 1], candidate.missing_left.into())
             };
+            words.iter_mut().zip(left).for_each(|(word, sum)| *word = sum);
         }
     }
     all[2]
@@ -127,7 +129,8 @@ impl Booster {
         let mut node_rows = Vec::new();
         let layout = self.bin_rows(&spec.with_precision_for(&boost.cuts), boost, rows)?;
         if spec.compares_loss_in(boost.round) {
-            let comparison = nodes.split_off_mut(..count_node_words(spec.count_candidates()));
+            let width = spec.split_rule(0).count_node_words(spec.count_candidates());
+            let comparison = nodes.split_off_mut(..width);
             comparison.ok_or(LearnError::State)?[0] = self.compare_losses(spec, boost)?;
             node_rows.push(0);
         }
@@ -264,7 +267,8 @@ impl Booster {
         }
         let counted = self.count_with_rows((spec, boost), layout, &requests)?;
         let mut cells = vec![[0; 3]; layout.cells];
-        let (mut rows, width) = (Vec::new(), count_node_words(spec.count_candidates()));
+        let rule = spec.split_rule(0);
+        let (mut rows, width) = (Vec::new(), rule.count_node_words(spec.count_candidates()));
         for (candidates, number) in sources {
             let request = &requests[number];
             for histogram in counted[number].chunks(request.count_cells()).take(request.nodes.len())
@@ -280,7 +284,12 @@ impl Booster {
                 }
                 let histogram = if request.joined.is_empty() { histogram } else { &cells };
                 let words = body.split_off_mut(..width).ok_or(LearnError::State)?;
-                rows.push(write_node((layout, &candidates), histogram, words));
+                rows.push(write_node(
+                    (layout, &candidates),
+                    histogram,
+                    words,
+                    rule.count_side_words(),
+                ));
             }
         }
         Ok(rows)
@@ -303,7 +312,7 @@ fn scale_loss(spec: &BoostSpec, boost: &Boost) -> f64 {
 /// Returns the loss of a row. Every row of the table takes this way twice for each bundle, so two classes have a short one.
 fn find_loss(spec: &BoostSpec, scores: &[i64], label: u32) -> f64 {
     match scores {
-        [score] if spec.real.is_none() && spec.class_weights.is_empty() => {
+        [score] if spec.real.is_none() && !spec.weighs_classes() => {
             (-libm::log(chance(score * (2 * i64::from(label) - 1)))).min(ROW_LOSS.clip)
         }
         _ => judge_row(spec, scores, label).0,

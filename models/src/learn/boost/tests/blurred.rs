@@ -1,10 +1,10 @@
-//! Sealed trees with noise in their values: what they find, and what one row can add.
+//! Sealed trees with noise: what they find, and what one row can add.
 
 use quorate_crypto::keys::Identity;
-use quorate_crypto::search::NoiseLots;
+use quorate_crypto::search::{NoiseLots, SearchRule, SearchShape};
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::Label;
-use quorate_protocols::internal::{CountNoise, SEALED_EDITION};
+use quorate_protocols::internal::{BLURRED_EDITION, CountNoise, SEALED_EDITION};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::sealed::{TABLE_CELLS, checked::PROTOCOL_ID, open_in_clear};
 use quorate_protocols::wire::Name;
@@ -34,19 +34,26 @@ pub(super) fn make_rows(rows: usize, columns: usize, label: impl Fn(&[f64]) -> u
     Dataset { rows, numeric, levels: Vec::new(), labels }
 }
 
-/// Trains with noise in the values, on the bins that a training without any noise finds.
+/// Trains with noise in the nodes, on the bins that a training without any noise finds.
 fn train_blurred(spec: &BoostSpec, data: &Dataset) -> ModelState {
     let bins = trained(&BoostSpec { trees: 1, ..spec.clone() }, &thirds(data));
-    let bits = spec.split_rule(trees(&bins).unwrap().count_dropped_bits(spec)).noise_bits;
+    let rule = spec.split_rule(trees(&bins).unwrap().count_dropped_bits(spec));
+    let shape = SearchShape {
+        rule: SearchRule::Gain(rule),
+        nodes: 60,
+        candidates: spec.count_candidates(),
+    };
     let draw = |round: u8| {
         let seeds = [round, !round, round + 60].map(|seed| Secret::new([seed; 32]));
-        NoiseLots::combine(&seeds.map(|seed| NoiseLots::derive(&seed, 60, 0)), bits)
+        NoiseLots::combine(&seeds.map(|seed| NoiseLots::derive(&seed, &shape, 0)), rule.noise_bits)
     };
     let noise = Vec::from_iter((0..60).map(draw));
     let (workload, tables) = (spec.clone().into(), [("a".to_owned(), data.clone())].into());
     let known = (&bins, ValueSource::Noise(&noise));
     let state = replay_sealed_with(&workload, &DEFAULT_CODE, known, &tables).unwrap();
-    assert_eq!(replay_sealed(&workload, &DEFAULT_CODE, &state, &tables).unwrap(), state);
+    if spec.edition == BLURRED_EDITION {
+        assert_eq!(replay_sealed(&workload, &DEFAULT_CODE, &state, &tables).unwrap(), state);
+    }
     state
 }
 
@@ -59,11 +66,13 @@ pub(super) fn score_values(spec: &BoostSpec, state: &ModelState, rows: &[&[f64]]
 #[test]
 fn trees_find_both_edges_of_a_band_with_one_row_in_a_hundred() {
     let data = make_rows(12_000, 3, |row| u32::from((0.853..0.863).contains(&row[1])));
-    let spec = BoostSpec { trees: 100, ..make_trees(3, None) };
     let rows = [0.845, 0.858, 0.871].map(|value| [0.5, value, 0.5]);
     let rows = rows.each_ref().map(|row| &row[..]);
-    let scores = score_values(&spec, &train_blurred(&spec, &data), &rows);
-    assert!(scores[0] < 0.05 && scores[1] > 0.8 && scores[2] < 0.05, "{scores:?}");
+    let usual = make_trees(3, None);
+    for spec in [BoostSpec { trees: 100, edition: BLURRED_EDITION, ..usual.clone() }, usual] {
+        let scores = score_values(&spec, &train_blurred(&spec, &data), &rows);
+        assert!(scores[0] < 0.05 && scores[1] > 0.8 && scores[2] < 0.05, "{scores:?}");
+    }
 }
 
 #[test]
@@ -113,6 +122,17 @@ fn a_number_is_learnt_in_any_range_and_one_row_pulls_at_most_1() {
         let unit = 1 << (20 - spec.pair_bits);
         assert_eq!(pull(-1.0) - pull(1.0), 2 * unit, "{spread}");
     }
+}
+
+#[test]
+fn room_without_a_candidate_never_wins() {
+    // A flag has one split, and room for eight. No split gains anything here.
+    let mut data = make_rows(4000, 2, |row| u32::from(row[1] < 0.5));
+    data.numeric = data.numeric.chunks(2).map(|row| row[0].round()).collect();
+    let spec = BoostSpec { trees: 40, depth: 1, gamma: 0.0, ..make_trees(1, None) };
+    let state = train_blurred(&spec, &data);
+    let splitting = state.sealed_trees().iter().filter(|tree| tree.nodes.len() > 1).count();
+    assert!(splitting >= 30, "{splitting}");
 }
 
 #[test]

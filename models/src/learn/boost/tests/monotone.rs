@@ -112,7 +112,7 @@ fn no_opened_words_break_a_constraint() {
             let mut body = Booster::contribution(&mut kept, &spec, &state, &data).unwrap();
             if round >= spec.first_round(0) && spec.is_sealed() {
                 let word = |_| (rng.next_u64() >> 40 | 1).cast_signed();
-                let width = quorate_crypto::search::count_node_words(spec.count_candidates());
+                let width = spec.split_rule(0).count_node_words(spec.count_candidates());
                 body = (0..body.len() / width).map(word).collect();
             } else if round >= spec.first_round(0) {
                 let noise = |word: &mut i64| *word += rng.next_u64().cast_signed() >> 39;

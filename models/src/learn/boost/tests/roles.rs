@@ -1,5 +1,6 @@
 //! Row weights, and validation by date.
 
+use quorate_protocols::internal::BLURRED_EDITION;
 use quorate_protocols::wire::{decode, encode};
 use quorate_protocols::workload::{
     BayesSpec, Column, ColumnRole, EvaluateSpec, Schema, ScoredModel, WeightBounds,
@@ -32,6 +33,11 @@ fn make_spec(most: Option<f64>) -> BoostSpec {
         seed: seed_validation_by_values(1),
         ..defaults
     }
+}
+
+/// Returns sealed trees of the last edition in which a negative row counts with its whole weight.
+fn seal_with_weights(spec: BoostSpec, parties: u32) -> BoostSpec {
+    seal(BoostSpec { edition: BLURRED_EDITION, ..spec }, parties)
 }
 
 fn parse(rows: &str) -> Table {
@@ -72,8 +78,11 @@ fn a_weighted_row_trains_validates_and_evaluates_like_its_copies() {
                 let spec =
                     BoostSpec { max_rows, held_out_permille: 300, patience: 4, ..make_spec(most) };
                 // Bins count each row once, so only a public grid is the same for both tables.
-                let spec =
-                    if is_sealed { seal(BoostSpec { sketch: false, ..spec }, 1) } else { spec };
+                let spec = if is_sealed {
+                    seal_with_weights(BoostSpec { sketch: false, ..spec }, 1)
+                } else {
+                    spec
+                };
                 let data = read(&spec, rows);
                 let (state, told) = course(&spec, core::slice::from_ref(&data), None);
                 let model = ScoredModel::new(&Workload::Boost(spec.clone()), DEFAULT_CODE, &state);
@@ -105,7 +114,7 @@ fn one_honest_row_in_twenty_keeps_the_mean_score_and_the_precision() {
     // Fewer sealed trees give wide ranges of x one score, and no threshold has the precision.
     let exact = BoostSpec { held_out_permille: 400, trees: 40, ..make_spec(Some(20.0)) };
     let (data, grid) = (read(&exact, &rows), (0..1000).map(|step| 0.032 * f64::from(step)));
-    for spec in [seal(exact.clone(), 1), exact] {
+    for spec in [seal(exact.clone(), 1), seal_with_weights(exact.clone(), 1), exact] {
         let (state, told) = course(&spec, core::slice::from_ref(&data), None);
         let threshold = AlertChoice::Precision(0.5).find_threshold(told.last()).unwrap();
         let scores = score(&spec, &state, grid.clone());
@@ -149,7 +158,10 @@ fn sealed_sums_do_not_depend_on_how_a_party_packs_them() {
     };
     let rows: String = (0..1200).map(write).collect();
     let [light, heavy] = [(4.0, 1 << 20), (2048.0, 1 << 11)].map(|(most, max_rows)| {
-        seal(BoostSpec { max_rows, trees: 2, sketch: false, ..make_spec(Some(most)) }, 1)
+        seal_with_weights(
+            BoostSpec { max_rows, trees: 2, sketch: false, ..make_spec(Some(most)) },
+            1,
+        )
     });
     let data = read(&light, &rows);
     for state in all_states(&light, &data).iter().take(3) {
@@ -160,12 +172,30 @@ fn sealed_sums_do_not_depend_on_how_a_party_packs_them() {
 }
 
 #[test]
+fn a_heavy_negative_row_adds_no_more_than_the_noise_hides() {
+    let spec = seal(BoostSpec { sketch: false, ..make_spec(Some(1000.0)) }, 3);
+    // With this score, a negative row is wholly misjudged.
+    let first = ModelState::initial(&spec.clone().into(), &DEFAULT_CODE, &Hash([0; 32]));
+    let state =
+        ModelState::of_trees(&spec, Boost { base: 20 << 32, ..trees(&first).unwrap().clone() });
+    let upload =
+        Booster::contribution(&mut None, &spec, &state, &read(&spec, "1,1000,0\n")).unwrap();
+    let rule = spec.split_rule(trees(&state).unwrap().count_dropped_bits(&spec));
+    assert_eq!((upload[0], rule.sum_noise.unwrap().gradient_step), (256, 576));
+    let exact = spec.clone().into_exact();
+    assert_eq!((exact.shift(1), spec.shift(1)), (libm::log(1000.0), libm::log(1000.0)));
+    // So a party must not take its model for one in which these rows have their whole weight.
+    let name = |edition| state.name_sealed_model(&BoostSpec { edition, ..spec.clone() }.into());
+    assert_ne!(name(spec.edition), name(BLURRED_EDITION));
+}
+
+#[test]
 fn sums_and_noise_are_sized_by_the_largest_weight() {
     let (plain, weighted) = (make_spec(None), make_spec(Some(15.5)));
     assert_eq!(Workload::Boost(weighted.clone()).max_rows(), 16 << 20);
     let moved = |spec: &BoostSpec| spec.sensitivity(Mechanism::Gaussian);
     assert_eq!(moved(&weighted), 16.0 * moved(&plain));
-    assert_eq!(seal(weighted.clone(), 3).pair_bits, seal(plain, 3).pair_bits + 4);
+    assert_eq!(seal_with_weights(weighted.clone(), 3).pair_bits, seal(plain, 3).pair_bits + 4);
     // The classes of a sealed job are counted in units of their bounds.
     let (spec, rows) = (seal(weighted, 3), "1,15.5,0\n2,15.5,0\n3,1,1\n");
     let state = ModelState::initial(&Workload::Boost(spec.clone()), &DEFAULT_CODE, &Hash([0; 32]));

@@ -1,12 +1,14 @@
 //! Sealed trees in the clear: what parties upload, and what follows from the rule.
 
-use quorate_crypto::search::count_node_words;
+use std::collections::BTreeMap;
+
+use quorate_protocols::internal::BLURRED_EDITION;
 use quorate_protocols::sealed::draw_candidates;
 
 use super::*;
 use crate::learn::blocks::BlockSource;
 use crate::learn::metrics::Metrics;
-use crate::learn::plaintext_reference::replay_sealed;
+use crate::learn::plaintext_reference::{ValueSource, replay_sealed, replay_sealed_with};
 
 pub(super) fn seal(spec: BoostSpec, parties: u32) -> BoostSpec {
     let terms = JobTerms { parties, ..JobTerms::default() };
@@ -14,6 +16,24 @@ pub(super) fn seal(spec: BoostSpec, parties: u32) -> BoostSpec {
         unreachable!()
     };
     spec
+}
+
+/// Returns sealed trees of the latest edition, and of the one with exact splits.
+fn seal_both(spec: BoostSpec) -> [BoostSpec; 2] {
+    [seal(spec.clone(), 3), seal(BoostSpec { edition: BLURRED_EDITION, ..spec }, 3)]
+}
+
+/// Trains again on the thirds of `data`, with the bins of a `model` and without noise.
+fn replay(workload: &Workload, model: &ModelState, data: &Dataset) -> ModelState {
+    let tables = ["a", "b", "c"].map(String::from).into_iter().zip(thirds(data)).collect();
+    let known = (model, ValueSource::Noise(&[]));
+    let state = replay_sealed_with(workload, &DEFAULT_CODE, known, &tables).unwrap();
+    let audited = replay_sealed(workload, &DEFAULT_CODE, &state, &tables).ok();
+    assert_eq!(
+        audited.as_ref(),
+        Some(&state).filter(|_| !workload.tree_kind().unwrap().has_noisy_sums())
+    );
+    state
 }
 
 pub(super) fn thirds(data: &Dataset) -> Vec<Dataset> {
@@ -33,14 +53,16 @@ fn a_party_uploads_the_sums_of_its_rows_on_each_side() {
     let plain = BoostSpec { learning_rate: 0.5, trees: 2, column_share: 0.7, ..plain };
     // With 300 bins, some columns take two bytes.
     for (bins, held_out_permille) in [(32, 0), (32, 200), (300, 200)] {
-        check_uploads(&seal(BoostSpec { bins, held_out_permille, ..plain.clone() }, 3), &data);
+        for spec in seal_both(BoostSpec { bins, held_out_permille, ..plain.clone() }) {
+            check_uploads(&spec, &data);
+        }
     }
 }
 
 fn check_uploads(spec: &BoostSpec, all: &Dataset) {
     let data = split(spec, all).unwrap().0;
-    let (rule, width, mut checked) =
-        (spec.split_rule(spec.pair_bits), count_node_words(spec.count_candidates()), 0);
+    let (rule, mut checked) = (spec.split_rule(spec.pair_bits), 0);
+    let (width, side) = (rule.count_node_words(spec.count_candidates()), rule.count_side_words());
     let states = all_states(spec, all);
     for state in &states[3..states.len() - 1] {
         let boost = trees(state).unwrap();
@@ -83,10 +105,10 @@ fn check_uploads(spec: &BoostSpec, all: &Dataset) {
                 let column = own.column as usize;
                 let [g, h, left] =
                     add(&|row| split.child(row[column].into(), rows.bins[column]) == 0);
-                expected.extend([g, h, rule.pack_rows(left, all[2] - left)]);
+                expected.extend(&[g, h, rule.pack_rows(left, all[2] - left)][..side]);
             }
             while expected.len() < width {
-                expected.extend([0, 0, rule.pack_rows(0, all[2])]);
+                expected.extend(&[0, 0, rule.pack_rows(0, all[2])][..side]);
             }
             assert_eq!(words, expected, "tree {number}, node {node}");
             checked += 1;
@@ -98,25 +120,45 @@ fn check_uploads(spec: &BoostSpec, all: &Dataset) {
 #[test]
 fn leaves_have_their_least_rows_and_no_sums_and_the_trees_learn() {
     let (plain, data) = credit(&credit_table(), 3000);
-    for max_rows in [1 << 20, (1 << 31) / 3 - 100] {
-        let spec = seal(BoostSpec { trees: 24, min_rows: 60, max_rows, ..plain.clone() }, 3);
+    let limit =
+        |max_rows| seal_both(BoostSpec { trees: 24, min_rows: 60, max_rows, ..plain.clone() });
+    for spec in [1 << 20, (1 << 31) / 3 - 100].into_iter().flat_map(limit) {
         let state = trained(&spec, &thirds(&data));
         let boost = trees(&state).unwrap();
         let rows = BinnedRows::new(&spec, boost, &data).unwrap();
         assert!(state.is_well_formed(&Workload::Boost(spec.clone())) && boost.trees.len() == 24);
+        // Later editions count no rows, and the next test has their rule.
+        let least = if spec.edition == BLURRED_EDITION { 60 } else { 0 };
         for tree in &boost.trees {
             let mut counts = vec![0; tree.nodes.len()];
             rows.rows().for_each(|row| counts[tree.leaf(row, &rows.bins) as usize] += 1);
             assert!(
-                tree.nodes
-                    .iter()
-                    .zip(counts)
-                    .all(|(node, rows)| node.hessian == 0 && (node.split.is_some() || rows >= 60))
+                tree.nodes.iter().zip(counts).all(
+                    |(node, rows)| node.hessian == 0 && (node.split.is_some() || rows >= least)
+                )
             );
         }
         let labels: Vec<usize> = data.labels.iter().map(|label| *label as usize).collect();
         let auc = Metrics::of_chances(&score_rows(&spec, &state, &data), &labels).auc;
-        assert!(auc > 0.75, "{auc} with max_rows {max_rows}");
+        assert!(auc > 0.75, "{auc} with {spec:?}");
+    }
+}
+
+#[test]
+fn without_counts_min_rows_bounds_the_second_derivatives_of_a_leaf() {
+    let (classes, number) = (credit(&credit_table(), 3000), amounts(&credit_table(), 3000));
+    // The test is exact to a 64th of H + 205, and a row adds at most 1/4 or 1 to H.
+    for ((plain, data), least) in [(classes, 46), (number, 292)] {
+        let spec = seal(BoostSpec { trees: 8, min_rows: 300, ..plain }, 3);
+        let state = trained(&spec, &thirds(&data));
+        let boost = trees(&state).unwrap();
+        let rows = BinnedRows::new(&spec, boost, &data).unwrap();
+        for tree in &boost.trees {
+            let mut counts = BTreeMap::new();
+            rows.rows().for_each(|row| *counts.entry(tree.leaf(row, &rows.bins)).or_insert(0) += 1);
+            assert_eq!(counts.len(), tree.nodes.len().div_ceil(2));
+            assert!(counts.len() > 1 && counts.values().all(|rows| *rows >= least), "{counts:?}");
+        }
     }
 }
 
@@ -242,8 +284,7 @@ fn early_stopping_keeps_the_best_trees_and_opens_one_table() {
         assert!(
             kept > 0 && (grown < trees as usize) == is_stopped && state.is_well_formed(&workload)
         );
-        let tables = ["a", "b", "c"].map(String::from).into_iter().zip(thirds(&data)).collect();
-        assert_eq!(replay_sealed(&workload, &DEFAULT_CODE, &state, &tables).unwrap(), state);
+        assert_eq!(replay(&workload, &state, &data), state);
         let held_out = split(&spec, &data).unwrap().1;
         let labels: Vec<usize> = held_out.labels.iter().map(|label| *label as usize).collect();
         let exact = Metrics::of_chances(&score_rows(&spec, &state, &held_out), &labels).auc;
@@ -270,21 +311,20 @@ fn a_number_changes_the_loss_by_more_than_the_noise() {
 #[test]
 fn a_continued_training_equals_a_longer_one() {
     let (plain, data) = credit(&credit_table(), 1500);
-    let [short, long] = [8, 16].map(|trees| seal(BoostSpec { trees, ..plain.clone() }, 3));
-    let first = trained(&short, &thirds(&data));
-    let state =
-        ModelState::of_trees(&long, trees(&first).unwrap().going_on(&long, first.sealed_trees()));
-    let next = Workload::Next(Box::new(NextSpec {
-        workload: long.clone().into(),
-        first: long.first_round(8),
-        state,
-    }));
-    next.check().unwrap();
-    let tables = ["a", "b", "c"].map(String::from).into_iter().zip(thirds(&data)).collect();
-    assert_eq!(
-        replay_sealed(&next, &DEFAULT_CODE, &first, &tables).unwrap(),
-        trained(&long, &thirds(&data))
-    );
+    for short in seal_both(BoostSpec { trees: 8, ..plain }) {
+        let (first, long) = (trained(&short, &thirds(&data)), BoostSpec { trees: 16, ..short });
+        let state = ModelState::of_trees(
+            &long,
+            trees(&first).unwrap().going_on(&long, first.sealed_trees()),
+        );
+        let next = Workload::Next(Box::new(NextSpec {
+            workload: long.clone().into(),
+            first: long.first_round(8),
+            state,
+        }));
+        next.check().unwrap();
+        assert_eq!(replay(&next, &first, &data), trained(&long, &thirds(&data)));
+    }
 }
 
 #[test]

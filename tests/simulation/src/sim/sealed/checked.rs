@@ -20,7 +20,7 @@ use super::stage::{SearchStage, prepare_job, trees};
 use super::{expect, text};
 
 /// Each attack, with the check that stops it.
-pub const LATER_CHECKS: [(LaterCheck, Scenario); 14] = [
+pub const LATER_CHECKS: [(LaterCheck, Scenario); 15] = [
     (LaterCheck::ValueNoise, exact_equations_from_the_values),
     (LaterCheck::InputTags, a_shifted_sum),
     (LaterCheck::TagKeyId, a_report_under_another_key),
@@ -44,6 +44,7 @@ pub const LATER_CHECKS: [(LaterCheck, Scenario); 14] = [
             "a strict party joins",
         )
     }),
+    (LaterCheck::SumNoise, exact_inequalities_from_the_winners),
 ];
 
 fn fail_if(has_succeeded: bool, what: &str) -> Result<(), String> {
@@ -89,16 +90,29 @@ fn exact_equations_from_the_values() -> Result<(), String> {
     stage.opened = None;
     let second = stage.search_and_open().map_err(text)?;
     fail_if(!stage.is_honest(&first) || !stage.is_honest(&second), "a run draws other noise")?;
-    // Noise seldom changes the rounded value of a large sum, so one round proves nothing.
-    let mut is_exact = stage.has_exact_values(&first);
-    for seed in 6..30 {
-        if is_exact {
-            let mut stage = SearchStage::checked(seed, "")?;
-            let opened = stage.search_and_open().map_err(text)?;
-            is_exact = stage.has_exact_values(&opened);
+    // Here, H has no noise, so only the lots can change a value.
+    open_until_inexact(SearchStage::with_exact_splits, SearchStage::has_exact_values)
+}
+
+/// A member reads each winner as inequalities over the rows.
+fn exact_inequalities_from_the_winners() -> Result<(), String> {
+    open_until_inexact(|seed| SearchStage::checked(seed, ""), SearchStage::has_exact_winners)
+}
+
+/// Noise seldom changes what a large sum opens, so one round proves nothing.
+fn open_until_inexact(
+    begin: fn(u64) -> Result<SearchStage, String>,
+    is_exact: fn(&SearchStage, &[u8]) -> bool,
+) -> Result<(), String> {
+    for seed in 5..30 {
+        let mut stage = begin(seed)?;
+        let opened = stage.search_and_open().map_err(text)?;
+        fail_if(!stage.is_honest(&opened), "a run draws other noise")?;
+        if !is_exact(&stage, &opened) {
+            return Ok(());
         }
     }
-    fail_if(is_exact, "the opened values are exact")
+    Err("the opened words are exact".to_owned())
 }
 
 /// Each server adds 2^63 to a word of a node.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::search::NodeHints;
+use quorate_crypto::search::{NodeHints, NodeNoise, SplitRule};
 use quorate_crypto::sum::{Label, Ring};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::OpenedSum;
@@ -74,6 +74,11 @@ impl SearchStage {
         Self::new(prepare_job(5, "", BoostSpec { edition: 5, ..trees() }))
     }
 
+    /// Returns a round of edition 6, whose splits are exact.
+    pub(super) fn with_exact_splits(seed: u64) -> Result<Self, String> {
+        Self::new(prepare_job(seed, "", BoostSpec { edition: 6, ..trees() }))
+    }
+
     /// The servers deviate as [`checked::deviate`] has set for the `title`.
     pub(super) fn checked(seed: u64, title: &str) -> Result<Self, String> {
         Self::new(prepare_job(seed, title, trees()))
@@ -121,20 +126,33 @@ impl SearchStage {
         sealed::read_result(&self.honest.lab.manifest, 0, result).expect("a result")
     }
 
-    /// Returns whether the roots of a result have the values of the rule without noise. They do not
-    /// depend on the discounts.
-    pub(super) fn has_exact_values(&self, result: &[u8]) -> bool {
+    fn read_trees(&self) -> (&BoostSpec, SplitRule, Vec<i64>) {
         let Workload::Boost(spec) = &self.honest.lab.manifest.workload else {
             unreachable!("sealed trees")
         };
-        let sums = Vec::from_iter(self.add_in_the_clear().into_iter().map(u64::cast_signed));
-        let (rule, hints) =
-            (spec.split_rule(spec.pair_bits), NodeHints { is_root: true, ..NodeHints::default() });
+        let sums = self.add_in_the_clear().into_iter().map(u64::cast_signed);
+        (spec, spec.split_rule(spec.pair_bits), sums.collect())
+    }
+
+    /// Returns whether the roots of a result have the values of the rule without noise. They do not
+    /// depend on the discounts.
+    pub(super) fn has_exact_values(&self, result: &[u8]) -> bool {
+        let ((_, rule, sums), none) = (self.read_trees(), NodeNoise::default());
+        let hints = NodeHints { is_root: true, ..NodeHints::default() };
         let exact =
-            sums.chunks(sums.len() / 4).map(|node| rule.decide_vartime(node, &hints, [0; 3]));
+            sums.chunks(sums.len() / 4).map(|node| rule.decide_vartime(node, &hints, &none));
         exact
             .zip(self.read(result).body)
             .all(|(own, word)| (own ^ word.cast_unsigned()) & 0x7f == 0)
+    }
+
+    /// Returns whether a result has the winners of the rule without noise.
+    pub(super) fn has_exact_winners(&self, result: &[u8]) -> bool {
+        let (spec, rule, sums) = self.read_trees();
+        let exact = self.honest.model.boost().expect("trees").reveal(spec, &sums, &[]);
+        let read =
+            |word: &i64| rule.read_decision(spec.count_candidates(), word.cast_unsigned()).winner;
+        exact.iter().map(read).eq(self.read(result).body.iter().map(read))
     }
 
     /// Returns whether a result is that of the rule, with the noise that follows from all servers' keys.

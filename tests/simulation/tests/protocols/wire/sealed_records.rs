@@ -30,7 +30,7 @@ fn the_name_of_a_sealed_model_stays_the_same() {
     let schema = "target = 'late'\nclasses = ['no', 'yes']\n\
                   columns = [{ name = 'age', kind = { numeric = { offset = 50.0, scale_log2 = 6 } } }]";
     let schema: Schema = toml::from_str(schema).unwrap();
-    let spec = BoostSpec { trees: 1, depth: 1, ..BoostSpec::default_for(schema) }.into_sealed();
+    let spec = BoostSpec { trees: 1, depth: 1, edition: 6, ..BoostSpec::default_for(schema) };
     let split = Some(BoostSplit { column: 0, value: 1, missing_left: true, first: 1 });
     let node = |leaf, split| BoostNode { leaf, hessian: 0, split };
     let trees = vec![BoostTree { nodes: vec![node(0, split), node(-5, None), node(9, None)] }];
