@@ -135,6 +135,8 @@ pub(crate) struct ExaminedTable {
     mark: JobMark,
     /// How often the job counts as a sealed training.
     trainings: u64,
+    /// The months that the table holds, if its data set names one.
+    months: BTreeSet<String>,
     /// What the owner should know.
     pub(crate) notes: Vec<Remark>,
 }
@@ -216,7 +218,10 @@ impl TableMemory {
         job: &Manifest,
         is_lost: bool,
     ) -> anyhow::Result<ExaminedTable> {
-        let window = self.charge_window(table, job)?;
+        let others = self.charge_window(table, job)?;
+        let months = others.list_all(&self.data_set);
+        // A job that opens no exact sum may count the rows of a trailing window again.
+        let window = if others.is_window { others.names } else { BTreeSet::new() };
         self.runtime.block_on(async {
             let _turn = self.turn.lock().await;
             let (workload, key) = (&job.workload, history::load_key(&self.store).await?);
@@ -260,24 +265,27 @@ impl TableMemory {
                     notes.extend(self.warn_of_overlap(&sketches, &used, &window).await?);
                 }
                 let jobs = history.list_trainings(&earlier, &sketches, &used);
-                notes.extend(self.check_trainings(&jobs, trainings).await?);
+                notes.extend(match self.check_trainings(&jobs, trainings).await? {
+                    None => self.warn_of_months(&months, trainings).await?,
+                    warning => warning,
+                });
             }
-            Ok(ExaminedTable { sketches, used, mark, trainings, notes })
+            Ok(ExaminedTable { sketches, used, mark, trainings, months, notes })
         })
     }
 
-    /// Makes a job charge every month that its table holds. Returns the other months of a trailing
-    /// window, whose rows the job may count again because it opens no exact sum.
-    fn charge_window(&self, table: &Table, job: &Manifest) -> anyhow::Result<BTreeSet<String>> {
+    /// Makes a job with noise charge every month that its table holds. Returns the other months,
+    /// unless the job opens exact sums.
+    fn charge_window(&self, table: &Table, job: &Manifest) -> anyhow::Result<OtherMonths> {
         if job.privacy.noise().is_none() && !job.is_sealed() {
-            return Ok(BTreeSet::new());
+            return Ok(OtherMonths::default());
         }
-        let OtherMonths { names, is_window } = OtherMonths::find(table, &self.data_set);
-        if job.privacy.noise().is_some() && !names.is_empty() {
-            let months = names.iter().map(|name| Name::new(name)).collect::<Result<_, _>>()?;
-            self.accountant.widen(job.hash(), months);
+        let others = OtherMonths::find(table, &self.data_set);
+        if job.privacy.noise().is_some() && !others.names.is_empty() {
+            let months = others.names.iter().map(|name| Name::new(name));
+            self.accountant.widen(job.hash(), months.collect::<Result<_, _>>()?);
         }
-        Ok(if is_window { names } else { BTreeSet::new() })
+        Ok(others)
     }
 
     /// Returns the mark of the rows that the job has counted, if it has any. They must be the rows of `now`.
@@ -325,7 +333,7 @@ impl TableMemory {
     /// # Errors
     /// As [`TableMemory::examine`].
     pub(crate) fn commit(&self, table: ExaminedTable) -> anyhow::Result<()> {
-        let ExaminedTable { sketches, used, mut mark, trainings, .. } = table;
+        let ExaminedTable { sketches, used, mut mark, trainings, months, .. } = table;
         self.runtime.block_on(async {
             let _turn = self.turn.lock().await;
             if self.check_mark(&mark).await?.is_some() {
@@ -348,6 +356,9 @@ impl TableMemory {
                 let given = GivenTable { id: self.id, version: Some(known.version), is_new };
                 mark.needs_consent = known.lacks_consent();
                 batch = writes.and(history.write()).put_record(GIVEN, &self.job, encode(&given));
+                if trainings > 0 && months.len() > 1 {
+                    batch = batch.put_record(trainings::MONTHS, &self.job, encode(&months));
+                }
             }
             Ok(self.store.commit(batch.put_record(MARK, &self.job, encode(&mark))).await?)
         })
@@ -361,6 +372,7 @@ impl TableMemory {
         let _turn = self.turn.lock().await;
         let mut history = DataSetHistory::load(&self.store, &self.data_set).await?;
         let batch = history.forget(&self.job).and(history.write()).del_record(MARK, &self.job);
+        let batch = batch.del_record(trainings::MONTHS, &self.job);
         let given = encode(&GivenTable::of(self.id));
         Ok(self.store.commit(batch.put_record(GIVEN, &self.job, given)).await?)
     }

@@ -133,6 +133,12 @@ impl KnownTable {
     }
 }
 
+/// Returns the sealed trainings without an epsilon that have counted any of these tables.
+pub(super) fn list_sealed_jobs(tables: &[KnownTable]) -> Vec<&str> {
+    let uses = tables.iter().flat_map(|table| &table.uses);
+    uses.filter(|used| used.lacks_noise && !used.opens_sums).map(|used| used.job.as_str()).collect()
+}
+
 /// How a table relates to the earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
@@ -348,10 +354,7 @@ impl DataSetHistory {
                 && version <= self.tables[near].version
                 && self.tables[..*at].iter().all(|before| before.version != version)
         };
-        let uses = self.tables[(0..=near).rfind(is_large).unwrap_or(0)..].iter();
-        let sealed =
-            uses.flat_map(|own| &own.uses).filter(|own| own.lacks_noise && !own.opens_sums);
-        sealed.map(|used| used.job.as_str()).collect()
+        list_sealed_jobs(&self.tables[(0..=near).rfind(is_large).unwrap_or(0)..])
     }
 
     /// Returns the change since a known table. It is large only if it is large for every kind of exact job on the data set.

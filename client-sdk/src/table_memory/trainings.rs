@@ -3,15 +3,24 @@
 //! The count follows from the [history](super::history) of the data set, which forgets a job once
 //! every authority confirms that it has opened nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use quorate_models::internal::Remark;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::party::PartyJob;
 use quorate_protocols::stored::Stored as _;
+use quorate_protocols::wire::decode_own;
 use quorate_runtime::internal::has_lost_trainings;
 
 use super::TableMemory;
+use super::history::{DataSetHistory, HISTORY, list_sealed_jobs};
 use crate::party::{MACHINE, PartyError};
 
+/// Kind of the records with the months of a sealed training's table, by the job's id. A job without
+/// one counts for the month of its data set.
+pub(super) const MONTHS: &str = "training-months";
+const RISK: &str = "With each training, a party that invents rows can rebuild more of your rare \
+                    rows, and only private trees (--epsilon) bound that";
 /// The count above which a party without a limit warns. Fewer trainings leak too.
 const WARNING_THRESHOLD: u32 = 10;
 
@@ -37,12 +46,7 @@ impl TableMemory {
         }
         let mut spent = 0;
         for job in earlier {
-            spent += match self.store.load_machine(MACHINE, job).await? {
-                Some((_, state)) => {
-                    PartyJob::from_state(&state)?.manifest().workload.count_sealed_trainings()
-                }
-                None => 1,
-            };
+            spent += self.count_job(job).await?;
         }
         let most = self.most_trainings.unwrap_or(WARNING_THRESHOLD);
         if spent + own <= u64::from(most) {
@@ -53,18 +57,62 @@ impl TableMemory {
              counts as {own} (one for 3,200 leaves, or for 1,000 levels of trees)",
             self.data_set
         );
-        let risk = "With each training, a party that invents rows can rebuild more of your rare \
-                    rows, and only private trees (--epsilon) bound that";
         if self.most_trainings.is_none() {
             let text = format!(
-                "{count}. {risk}; to slow it, set --max-sealed-trainings {WARNING_THRESHOLD}"
+                "{count}. {RISK}; to slow it, set --max-sealed-trainings {WARNING_THRESHOLD}"
             );
             return Ok(Some(Remark::warning(text)));
         }
         let why = format!(
-            "{count}, but --max-sealed-trainings is {most}. {risk}. Wait until 300 rows with a label \
+            "{count}, but --max-sealed-trainings is {most}. {RISK}. Wait until 300 rows with a label \
              are added or removed, ask for fewer trees, or raise the limit"
         );
         Err(PartyError::from(Rejection::new(Code::BudgetSpent, why)).into())
+    }
+
+    /// Returns a warning if a job that counts `own` times takes one of its table's `months` past
+    /// the limit, in any data sets.
+    pub(super) async fn warn_of_months(
+        &self,
+        months: &BTreeSet<String>,
+        own: u64,
+    ) -> anyhow::Result<Option<Remark>> {
+        if own == 0 || months.is_empty() {
+            return Ok(None);
+        }
+        let mut spent = BTreeMap::from_iter(months.iter().map(|month| (month, 0)));
+        for name in self.store.list_keys(HISTORY, "").await?.iter().filter(|name| !name.is_empty())
+        {
+            for job in list_sealed_jobs(&DataSetHistory::load(&self.store, name).await?.tables) {
+                let held: BTreeSet<String> = match self.store.get_record(MONTHS, job).await? {
+                    Some(record) => decode_own(&record)?,
+                    None => [name.clone()].into(),
+                };
+                if !held.is_disjoint(months) {
+                    let count = self.count_job(job).await?;
+                    let shared = spent.iter_mut().filter(|(month, _)| held.contains(**month));
+                    shared.for_each(|(_, spent)| *spent += count);
+                }
+            }
+        }
+        let most = self.most_trainings.unwrap_or(WARNING_THRESHOLD);
+        let worst = spent.into_iter().rev().max_by_key(|(_, spent)| *spent);
+        Ok(worst.filter(|(_, spent)| spent + own > u64::from(most)).map(|(month, spent)| {
+            Remark::warning(format!(
+                "the rows of {month} have been in {spent} sealed trainings, and this job counts as \
+                 {own}, which makes more than {most} (--max-sealed-trainings). {RISK}. Shorten the \
+                 window, or train less often"
+            ))
+        }))
+    }
+
+    /// Returns how often an earlier job counts.
+    async fn count_job(&self, job: &str) -> anyhow::Result<u64> {
+        Ok(match self.store.load_machine(MACHINE, job).await? {
+            Some((_, state)) => {
+                PartyJob::from_state(&state)?.manifest().workload.count_sealed_trainings()
+            }
+            None => 1,
+        })
     }
 }

@@ -183,6 +183,13 @@ impl OtherMonths {
         let others = window.rows.keys().filter(|own| **own != month);
         Self { names: others.map(ToString::to_string).collect(), is_window: window.is_current() }
     }
+
+    /// Returns these months and that of `data_set`, or none if it names no month.
+    #[must_use]
+    pub fn list_all(&self, data_set: &str) -> BTreeSet<String> {
+        let own = Month::parse(data_set).map(|month| month.to_string());
+        self.names.iter().cloned().chain(own).collect()
+    }
 }
 
 #[cfg(test)]

@@ -88,6 +88,55 @@ fn a_bank_limits_its_trainings_until_its_table_changes_much() {
 }
 
 #[test]
+fn a_bank_counts_the_trainings_of_each_month_in_its_window() {
+    let mut world = start();
+    change_setting(&world, "max-sealed-trainings = 10", "max-sealed-trainings = 2");
+    let short = format!("{TRAIN} {SHORT}");
+    let export = |world: &Testbed, months: &[usize]| {
+        for (bank, name) in BANKS.into_iter().enumerate() {
+            let row = |month: usize, row: usize| {
+                let (day, amount) = (1 + row % 28, (row * 37 + bank * 11) % 1000);
+                let fraud = if amount > 700 { "yes" } else { "no" };
+                format!("2026-0{month}-{day:02},{amount}.{month},web,{fraud}\n")
+            };
+            let rows = months.iter().flat_map(|month| (0..400).map(|at| row(*month, at)));
+            let table = format!("day,amount,channel,fraud\n{}", String::from_iter(rows));
+            world.write(&format!("{name}.csv"), &table);
+        }
+        format!("--data-set 2026-0{}", months[months.len() - 1])
+    };
+    let warning = "the rows of 2026-04 have been in 2 sealed trainings";
+    for (months, is_warned) in [(&[3, 4][..], false), (&[4, 5], false), (&[4, 5, 6], true)] {
+        let (data_set, job) = (export(&world, months), create(&world, &short));
+        for name in BANKS {
+            world.start(name, &format!("party --config {name}.toml --job {job} {data_set}"));
+        }
+        BANKS.into_iter().for_each(|name| world.ends(name));
+        assert_eq!(world.log("bank-0").contains(warning), is_warned, "{}", world.log("bank-0"));
+    }
+    let check = |months| {
+        let data_set = export(&world, months);
+        run_loudly(&world, &format!("{} {data_set}", check_new(&world, &short)))
+    };
+    assert_says(&check(&[5, 6, 7]), &["the rows of 2026-05 have been in 2", "more than 2"]);
+    assert!(!check(&[6, 7]).contains("have been in"));
+}
+
+#[test]
+fn a_bank_and_the_creator_are_warned_of_exact_splits() {
+    let world = start();
+    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
+    let head = "format = 2\ntitle = 'old'\nmax_parties = 3\nquorum = 3";
+    for (trees, is_warned) in [("edition = 6", true), ("", false)] {
+        world.write("j.toml", &format!("{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"));
+        for command in ["job create j.toml".to_owned(), check_new(&world, "j.toml")] {
+            let said = run_loudly(&world, &command);
+            assert_eq!(said.contains("whose splits carry no noise"), is_warned, "{said}");
+        }
+    }
+}
+
+#[test]
 fn a_bank_with_a_limit_finishes_a_training_without_noise_but_joins_no_other() {
     let mut world = start();
     let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
