@@ -1,12 +1,11 @@
 """Measures the default sealed trees through real services: their cost, quality or leakage.
 
-    sealed.py target/release/quorate cost [--rows 100000] [--delay-ms 5] [--earlier BINARY]
+    sealed.py target/release/quorate cost [--rows 100000] [--delay-ms 5]
     sealed.py target/release/quorate quality [--seed 11] [--seeds 3] [--only TEXT] [--json]
     sealed.py target/release/quorate difference [--seed 11] [--json]
 
-`cost` trains exact trees, checked sealed trees, unchecked ones, and checked ones over delayed lines.
-Each has its defaults and two authorities. The unchecked trees are edition 5, or the default of an
-`--earlier` program.
+`cost` trains exact trees, sealed trees, those of edition 6, and sealed trees over delayed lines.
+Each has its defaults and two authorities.
 `quality` divides the average precision by that of XGBoost on the pooled rows, as a mean over seeds.
 `difference` adds one fraud to a table, and ranks all possible rows by one model and by two.
 """
@@ -47,7 +46,7 @@ def train_behind_relay(
     return trained, [searcher[1], dealer[1], aggregator[1] + searcher[0] + dealer[0]]
 
 
-def measure_cost(binary: Path, rows: int, delay_ms: float, earlier: Path | None) -> Figures:
+def measure_cost(binary: Path, rows: int, delay_ms: float) -> Figures:
     """Yields the cost of a training on three banks with so many rows of 30 columns each."""
     whole = table(BANKS * rows + LATER_ROWS)
     banks = [whole.iloc[bank:-LATER_ROWS:BANKS] for bank in range(BANKS)]
@@ -57,11 +56,10 @@ def measure_cost(binary: Path, rows: int, delay_ms: float, earlier: Path | None)
     sealed, sent = train_behind_relay(binary, task, (), 0)
     yield "sealed, CPU seconds", sealed.cpu
     yield "ratio", sealed.cpu / exact.cpu
-    program, edition = (earlier.resolve(), None) if earlier else (binary, 5)
-    unchecked, sent_unchecked = train_behind_relay(program, task, (), 0, edition)
-    yield "unchecked, CPU seconds", unchecked.cpu
-    yield "CPU, checked to unchecked", sealed.cpu / unchecked.cpu
-    yield "bytes, checked to unchecked", sum(sent) / sum(sent_unchecked)
+    earlier, sent_earlier = train_behind_relay(binary, task, (), 0, 6)
+    yield "edition 6, CPU seconds", earlier.cpu
+    yield "CPU, sealed to edition 6", sealed.cpu / earlier.cpu
+    yield "bytes, sealed to edition 6", sum(sent) / sum(sent_earlier)
     for role, size in zip(("searcher", "dealer", "aggregator"), sent, strict=True):
         yield f"{role}, MB sent", size / 1e6
     yield "seconds without delay", sealed.seconds
@@ -117,14 +115,13 @@ def main() -> None:
     parser.add_argument("measure", choices=["cost", "quality", "difference"])
     parser.add_argument("--rows", type=int, default=100_000, help="rows of each bank")
     parser.add_argument("--delay-ms", type=float, default=5, help="delay in each direction")
-    parser.add_argument("--earlier", type=Path, help="a program whose default trees are unchecked")
     parser.add_argument("--seed", type=int, default=11)
     parser.add_argument("--seeds", type=int, default=3, help="trainings on each table")
     parser.add_argument("--only", default="", help="tables whose name has this text")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     if args.measure == "cost":
-        figures = measure_cost(args.binary.resolve(), args.rows, args.delay_ms, args.earlier)
+        figures = measure_cost(args.binary.resolve(), args.rows, args.delay_ms)
     elif args.measure == "difference":
         figures = measure_difference(args.binary.resolve(), args.seed)
     else:
