@@ -131,7 +131,9 @@ impl ReleasedFleet {
     /// Creates a sum and sealed trees, which need both authorities.
     pub(crate) fn create_sealed(&self) -> Result<Vec<FleetJob>> {
         let (_, schema) = TRAINING.split_once("[train.schema]").context("a schema")?;
-        let trees = self.job("sealed", &format!("{SEALED}{schema}"), self.tables()?.0, None)?;
+        let mut parties = self.tables()?.0;
+        parties.iter_mut().for_each(|(.., options)| options.push("--data-set=2026-06".to_owned()));
+        let trees = self.job("sealed", &format!("{SEALED}{schema}"), parties, None)?;
         Ok(vec![self.create_sum("sum", SUM)?, trees])
     }
 
@@ -184,7 +186,7 @@ impl ReleasedFleet {
     ) -> Result<(Vec<(String, String, Vec<String>)>, Vec<(String, String, Vec<String>)>)> {
         let (mut rows, mut columns) = (Vec::new(), Vec::new());
         for party in 0..3 {
-            let mut own_rows = "a,b,c,d,e,f,y\n".to_owned();
+            let mut own_rows = "a,b,c,d,e,f,y,month\n".to_owned();
             let names = ["id,a,b,y\n", "id,c,d\n", "id,e,f\n"];
             let mut own_columns = names[party].to_owned();
             for row in 0..240_usize {
@@ -194,7 +196,7 @@ impl ReleasedFleet {
                 let y = u8::from(x[0] + x[2] - x[4] + ((row * 5) as f64).cos() * 0.5 > 0.0);
                 if row % 3 == party {
                     let x: Vec<String> = x.iter().map(|x| format!("{x:.4}")).collect();
-                    writeln!(own_rows, "{},{y}", x.join(","))?;
+                    writeln!(own_rows, "{},{y},2026-0{}", x.join(","), 5 + row % 2)?;
                 }
                 let (left, right) = (x[2 * party], x[2 * party + 1]);
                 let label = match party {

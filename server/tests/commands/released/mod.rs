@@ -5,6 +5,7 @@
 //! all killed at one moment, for each format of stored data; that of format 2 has the parties of the sums alone.
 //! `format-6-sealed` has two authorities, hybrid keys, a sum with tags and sealed trees. In
 //! `format-6-checked-sealed`, the servers check each other, which adds bytes to their records.
+//! `format-6-noisy-sealed` has trees of edition 8, on tables with two months.
 //! Addresses are pinned in them, so the services
 //! listen where they did. A fixture is made by the binary of the version:
 //!
@@ -72,6 +73,11 @@ fn sealed_trees_and_tagged_sums_go_on() -> Result<()> {
 #[test]
 fn checked_trees_go_on() -> Result<()> {
     go_on("6-checked-sealed", |_| true)
+}
+
+#[test]
+fn trees_with_noisy_splits_go_on() -> Result<()> {
+    go_on("6-noisy-sealed", |job| job.kind == "sealed")
 }
 
 /// The parties of this format have stored copies of their tables.
