@@ -63,7 +63,8 @@ fn check_few_trees(seeds: u8) {
     }
 }
 
-fn check_errors_of_amounts(seeds: u8) {
+/// Returns the true and the reported RMSE under each seed, in deviations of the target.
+fn measure_errors_of_amounts(edition: u8, seeds: u8) -> Vec<[f64; 2]> {
     let (plain, data) = amounts(&credit_table(), 6000);
     let spec = BoostSpec {
         trees: 100,
@@ -71,6 +72,7 @@ fn check_errors_of_amounts(seeds: u8) {
         learning_rate: 0.9,
         patience: 2,
         held_out_permille: 200,
+        edition,
         ..plain.with_sealed_defaults()
     };
     let spec = seal(spec, 3);
@@ -82,16 +84,17 @@ fn check_errors_of_amounts(seeds: u8) {
         (squares.sum::<f64>() / rows).sqrt()
     };
     let deviation = find_rmse(vec![truth.iter().sum::<f64>() / rows; truth.len()]);
-    let mut reported = Vec::new();
-    for seed in 0..seeds {
+    let of_seed = |seed| {
         let (state, told) = train_with_noise(&spec, &data, seed);
-        let error = find_rmse(score_rows(&spec, &state, &data).concat()) / deviation;
-        assert!(error < 0.4, "seed {seed}: {error}");
-        reported.push(told[0].rmse.unwrap() / deviation);
-    }
-    // The report has noise of its own: seed 23 gives 0.43 for a true error of 0.31.
-    reported.retain(|error| *error >= 0.4);
-    assert!(reported.len() <= usize::from(seeds / 24), "{reported:?}");
+        let error = find_rmse(score_rows(&spec, &state, &data).concat());
+        [error, told[0].rmse.unwrap()].map(|error| error / deviation)
+    };
+    (0..seeds).map(of_seed).collect()
+}
+
+/// Counts the true and the reported errors that reach a `bound`.
+fn count_high(errors: &[[f64; 2]], bound: f64) -> [usize; 2] {
+    [0, 1].map(|kind| errors.iter().filter(|own| own[kind] >= bound).count())
 }
 
 fn check_gain_of_the_readme(seeds: u8) {
@@ -125,7 +128,7 @@ fn four_trees_find_a_plain_rule() {
 
 #[test]
 fn the_true_and_the_reported_error_of_amounts_are_small() {
-    check_errors_of_amounts(1);
+    assert_eq!(count_high(&measure_errors_of_amounts(8, 1), 0.4), [0, 0]);
 }
 
 #[test]
@@ -141,7 +144,15 @@ mod long {
 
     #[test]
     fn the_true_and_the_reported_error_of_amounts_are_small() {
-        super::check_errors_of_amounts(24);
+        // The report has noise of its own: seed 23 gives 0.43 for a true error of 0.31.
+        assert_eq!(super::count_high(&super::measure_errors_of_amounts(6, 24), 0.4), [0, 1]);
+        // Noise in the splits costs these few large steps some accuracy.
+        let errors = super::measure_errors_of_amounts(8, 24);
+        assert_eq!(
+            [0.4, 0.5].map(|bound| super::count_high(&errors, bound)),
+            [[9, 0], [0, 0]],
+            "{errors:?}"
+        );
     }
 
     #[test]
