@@ -41,6 +41,9 @@ use history::{Sketches, TableUse, Verdict};
 pub(crate) const GIVEN: &str = "table-of";
 /// Kind of the records with the mark of a job's rows, by its id; kept for good.
 const MARK: &str = "table-mark";
+/// Kind of the records with the months of a sealed training's table, by the job's id. A job without
+/// one counts for the month of its data set.
+const MONTHS: &str = "training-months";
 /// Kind of the records that mark a job for which the party must encrypt nothing more, by its id.
 pub(crate) const ABANDONED: &str = "table-erased";
 
@@ -357,7 +360,7 @@ impl TableMemory {
                 mark.needs_consent = known.lacks_consent();
                 batch = writes.and(history.write()).put_record(GIVEN, &self.job, encode(&given));
                 if trainings > 0 && months.len() > 1 {
-                    batch = batch.put_record(trainings::MONTHS, &self.job, encode(&months));
+                    batch = batch.put_record(MONTHS, &self.job, encode(&months));
                 }
             }
             Ok(self.store.commit(batch.put_record(MARK, &self.job, encode(&mark))).await?)
@@ -372,7 +375,7 @@ impl TableMemory {
         let _turn = self.turn.lock().await;
         let mut history = DataSetHistory::load(&self.store, &self.data_set).await?;
         let batch = history.forget(&self.job).and(history.write()).del_record(MARK, &self.job);
-        let batch = batch.del_record(trainings::MONTHS, &self.job);
+        let batch = batch.del_record(MONTHS, &self.job);
         let given = encode(&GivenTable::of(self.id));
         Ok(self.store.commit(batch.put_record(GIVEN, &self.job, given)).await?)
     }

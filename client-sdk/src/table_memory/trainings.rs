@@ -12,13 +12,10 @@ use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::decode_own;
 use quorate_runtime::internal::has_lost_trainings;
 
-use super::TableMemory;
 use super::history::{DataSetHistory, HISTORY, list_sealed_jobs};
+use super::{MONTHS, TableMemory};
 use crate::party::{MACHINE, PartyError};
 
-/// Kind of the records with the months of a sealed training's table, by the job's id. A job without
-/// one counts for the month of its data set.
-pub(super) const MONTHS: &str = "training-months";
 const RISK: &str = "With each training, a party that invents rows can rebuild more of your rare \
                     rows, and only private trees (--epsilon) bound that";
 /// The count above which a party without a limit warns. Fewer trainings leak too.
