@@ -1,5 +1,6 @@
 //! Services in this process, on loopback, with the SDK's parties and with hostile peers.
 
+mod admission;
 mod at_rest;
 mod average;
 mod boost;

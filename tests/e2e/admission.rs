@@ -1,0 +1,142 @@
+//! The answers of a party to the jobs of `tests/jobs`, by its owner's rules.
+//!
+//! `tests/jobs/answers.tsv` records them. After a deliberate change, `QUORATE_BLESS=1` rewrites it.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use quorate_client::api::JobFile;
+use quorate_client::party::{Party, PartyError};
+use quorate_client::schema_file::SchemaDocument;
+use quorate_client::transport::Transport;
+use quorate_protocols::job::Manifest;
+
+use crate::harness::{Deployment, PATIENCE, name};
+
+/// A party that the vertical and payments jobs name.
+const PARTY: &str = "bureau";
+const RULES: [&str; 12] = [
+    "none",
+    "min-k",
+    "min-colluders",
+    "seen-alone",
+    "require-verified",
+    "max-sealed-trainings",
+    "require-sealed",
+    "require-sealed schema",
+    "require-privacy",
+    "max-epsilon",
+    "require-sealed require-privacy",
+    "require-sealed require-verified require-privacy max-sealed-trainings max-epsilon schema",
+];
+
+fn locate(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("jobs").join(name)
+}
+
+fn read(name: &str) -> String {
+    std::fs::read_to_string(locate(name)).unwrap().replace("format = 2\n", "")
+}
+
+/// Returns the name and the text of each job file, in both formats.
+fn list_jobs() -> Vec<(String, String)> {
+    let files = locate("files").read_dir().unwrap();
+    let names = files.map(|entry| entry.unwrap().file_name().display().to_string());
+    let mut files = Vec::from_iter(names.map(|name| (read(&format!("files/{name}")), name)));
+    let (trees, histogram) = (read("files/boost.toml"), read("files/histogram-exact.toml"));
+    for edition in [5, 6, 7] {
+        let noise = if edition == 7 { "privacy = { data_set = 'd', epsilon = 4.0 }\n" } else { "" };
+        let keys = trees.replace("[boost]", &format!("{noise}[boost]\nedition = {edition}"));
+        files.push((keys, format!("edition {edition}")));
+    }
+    let weak = read("files/histogram.toml").replace("epsilon = 1.0", "epsilon = 20.0");
+    let pair = histogram.lines().filter(|line| !line.starts_with(['m', 'q']));
+    let pair = format!("max_parties = 2\nquorum = 2\n{}", Vec::from_iter(pair).join("\n"));
+    files.extend([(weak, "epsilon 20".to_owned()), (pair, "two parties".to_owned())]);
+    let mut jobs = Vec::new();
+    for (keys, name) in files {
+        let keys = keys.replace("\"bank05\"", &format!("{PARTY:?}"));
+        jobs.push((format!("{name}, format 2"), format!("format = 2\n{keys}")));
+        jobs.push((name, keys));
+    }
+    jobs.sort();
+    jobs
+}
+
+async fn connect(world: &Deployment, number: usize) -> Result<Party> {
+    let has = |rule: &str| RULES[number].split(' ').any(|own| own == rule);
+    let mut config = world.config(PARTY)?;
+    // The store remembers the limit of a data set.
+    config.data_set = Some(name(&format!("set-{number}")));
+    config.minima.k_min += u32::from(has("min-k"));
+    config.minima.colluders += u32::from(has("min-colluders"));
+    config.minima.require_noise = has("require-privacy");
+    config.max_epsilon = has("max-epsilon").then_some(4.0);
+    let party = world.connect(config).await?;
+    party.set_seen_alone(has("seen-alone"));
+    party.require_verified(has("require-verified"));
+    party.limit_sealed_trainings(has("max-sealed-trainings").then_some(10));
+    party.require_sealed(has("require-sealed"));
+    if has("schema") {
+        let keys = read("files/boost.toml");
+        let schema = keys.split_once("[boost.schema]").map_or("", |(_, schema)| schema);
+        party.pin_own_schema(toml::from_str::<SchemaDocument>(schema)?);
+    }
+    Ok(party)
+}
+
+/// Returns a line for each job, with the answer under each rule.
+async fn ask(world: &Deployment, jobs: &[(String, Manifest)], state: &str) -> Result<Vec<String>> {
+    let mut lines = Vec::from_iter(jobs.iter().map(|(name, _)| format!("{name}\t{state}")));
+    for number in 0..RULES.len() {
+        let party = connect(world, number).await?;
+        for ((_, manifest), line) in jobs.iter().zip(&mut lines) {
+            line.push('\t');
+            line.push_str(match party.may_join(manifest).await {
+                Ok(()) => "joins",
+                Err(PartyError::SeenAlone { .. }) => "SEEN_ALONE",
+                Err(PartyError::Refused(why)) => why.code.as_str().trim_start_matches("MANIFEST_"),
+                Err(error) => return Err(error.into()),
+            });
+        }
+        party.close().await;
+    }
+    Ok(lines)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_gives_the_recorded_answers() -> Result<()> {
+    let (mut left, mut lines) = (list_jobs(), Vec::new());
+    // Threshold jobs have one authority.
+    for world in [Deployment::start().await?, Deployment::one(None).await?] {
+        let (http, url) = (Transport::new(PATIENCE)?, world.aggregator.url());
+        let (party, mut jobs) = (world.party(PARTY).await?, Vec::new());
+        for (name, keys) in std::mem::take(&mut left) {
+            match http.create_job(&url, &JobFile::read(&keys)?).await {
+                Ok(job) => jobs.push((name, party.manifest(job).await?)),
+                Err(_) => left.push((name, keys)),
+            }
+        }
+        party.close().await;
+        lines.extend(ask(&world, &jobs, "new").await?);
+        let party = world.party(PARTY).await?;
+        party.set_seen_alone(true);
+        let mut joined = Vec::new();
+        // A vertical job is joined only with its rows, and a job beyond the budget never.
+        for job in jobs.into_iter().filter(|(_, manifest)| !manifest.is_vertical()) {
+            joined.extend(party.join(job.1.hash()).await.is_ok().then_some(job));
+        }
+        party.close().await;
+        lines.extend(ask(&world, &joined, "resumed").await?);
+    }
+    lines.extend(left.into_iter().map(|(name, _)| format!("{name}\tno job")));
+    lines.sort();
+    let found = format!("job\tstate\t{}\n{}\n", RULES.join("\t"), lines.join("\n"));
+    if std::env::var_os("QUORATE_BLESS").is_some() {
+        std::fs::write(locate("answers.tsv"), &found)?;
+    }
+    let recorded = std::fs::read_to_string(locate("answers.tsv"))?;
+    found.lines().zip(recorded.lines()).for_each(|(found, recorded)| assert_eq!(found, recorded));
+    assert_eq!(found.len(), recorded.len());
+    Ok(())
+}
