@@ -6,13 +6,14 @@ use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::{Deserialize, Serialize};
 
 use super::Accountant;
+use crate::clock::now_ms;
 use crate::store::{Batch, Store, StoreError};
 
 /// Kind of the records of limits, by data set.
 pub const BUDGET_LIMIT: &str = "budget-limit";
-/// Kind of the empty record of a party that was rolled back. A data set without a limit then has [`CLOSED`].
+/// Kind of the record of a party that was rolled back, with the time if that is known. A data set without a limit then has [`CLOSED`].
 const LOST_CHARGES: &str = "lost-charges";
-/// Key of a second such record, which closes the counts of sealed trainings. Followed by a slash and a data set,
+/// Key of a second, empty record, which closes the counts of sealed trainings. Followed by a slash and a data set,
 /// it reopens one count.
 const TRAININGS: &str = "trainings";
 const CLOSED: BudgetLimit = BudgetLimit { epsilon: 0.0, is_fixed: true };
@@ -100,6 +101,14 @@ pub async fn has_lost_trainings(store: &Store, data_set: &str) -> Result<bool, S
     Ok(!keys.is_empty() && !keys.contains(&format!("{TRAININGS}/{data_set}")))
 }
 
+/// Returns when a party's limits were last closed, in milliseconds. Earlier versions kept no time.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn find_restore_time(store: &Store) -> Result<Option<Option<u64>>, StoreError> {
+    Ok(store.get_record(LOST_CHARGES, "").await?.map(|record| decode_own(&record).ok()))
+}
+
 /// Sets a party's limits to 0 after a rollback, which may have lost charges.
 ///
 /// # Errors
@@ -110,12 +119,12 @@ pub async fn close_limits(store: &Store) -> Result<(), StoreError> {
     for data_set in limits_before.keys() {
         closed = closed.put_record(BUDGET_LIMIT, data_set, encode(&CLOSED));
     }
-    let closed = closed.put_record(LOST_CHARGES, "", Vec::new());
+    let closed = closed.put_record(LOST_CHARGES, "", encode(&now_ms()));
     store.commit(closed.put_record(LOST_CHARGES, TRAININGS, Vec::new())).await?;
     tracing::warn!(
         ?limits_before,
-        "this older store may lack charges, so it rejects jobs with noise; set a limit that allows for the later jobs with \
-         `quorate party budget --limit`"
+        "this store may have forgotten jobs, so its budgets are closed and its tables count as changed; check `quorate party \
+         decide`, and set a limit that allows for those jobs with `quorate party budget --limit`"
     );
     Ok(())
 }

@@ -6,6 +6,7 @@
 
 mod books;
 pub(crate) mod limit;
+pub(crate) mod terms;
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
@@ -14,7 +15,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::machine::Output;
 use quorate_protocols::policy::{
-    BudgetAccount, Charge, JobCharges, MOST_EPSILON, PrivacyBudget, Spent,
+    BudgetAccount, Charge, JobCharges, MOST_EPSILON, OWNER_DELTA, PrivacyBudget, Spent,
 };
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::{Name, decode_own, encode};
@@ -22,6 +23,7 @@ use tokio::sync::{Mutex, MutexGuard};
 
 use crate::store::{Batch, Store, StoreError};
 pub use books::Books;
+use terms::ChargeTerms;
 
 /// Kind of the records with the totals of data sets, by name.
 const LEDGER: &str = "ledger";
@@ -46,6 +48,8 @@ pub struct Accountant {
     assigned: std::sync::Mutex<BTreeMap<Hash, Name>>,
     /// The further data sets whose rows a job counts: the other months of a trailing window.
     windows: std::sync::Mutex<BTreeMap<Hash, Vec<Name>>>,
+    /// What the owner's rules make jobs pay.
+    terms: std::sync::Mutex<BTreeMap<Hash, ChargeTerms>>,
     /// Whether the default limit also binds the labels of vertical jobs.
     requires_noise: bool,
 }
@@ -93,7 +97,24 @@ impl Accountant {
             // Released vertical jobs had no limit, and cannot be told from new ones.
             BudgetLimit::SetByJob(total) => total.is_infinite() && self.requires_noise,
         };
-        Ok(self.limit.or(has_default.then_some(MOST_EPSILON)))
+        let default = self.find_terms(charge).default_limit;
+        Ok(self.limit.or(default).or(has_default.then_some(MOST_EPSILON)))
+    }
+
+    /// Charges a job's further rounds on these terms, for as long as this value lives.
+    #[doc(hidden)]
+    pub fn bind(&self, job: Hash, terms: ChargeTerms) {
+        let mut all = self.terms.lock().unwrap_or_else(PoisonError::into_inner);
+        if terms == ChargeTerms::default() {
+            all.remove(&job);
+        } else {
+            all.insert(job, terms);
+        }
+    }
+
+    fn find_terms(&self, charge: &Charge) -> ChargeTerms {
+        let all = self.terms.lock().unwrap_or_else(PoisonError::into_inner);
+        all.get(&charge.job).cloned().unwrap_or_default()
     }
 
     /// Charges a job's further rounds to a data set of the owner, for as long as this value lives. The lower of that data set's limit
@@ -111,13 +132,40 @@ impl Accountant {
 
     /// Returns the data sets that pay for a charge.
     fn list_payers(&self, charge: &Charge) -> Vec<Name> {
+        let budgets = self.find_terms(charge).budgets;
+        if !budgets.is_empty() {
+            return budgets.into_iter().map(|budget| budget.name).collect();
+        }
         let windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
         let others = windows.get(&charge.job).into_iter().flatten().cloned();
         [self.key(charge)].into_iter().chain(others).collect()
     }
 
-    /// Charges one data set. Another month of a window keeps its own limit, if it has one.
+    /// Charges one account on the job's terms.
     async fn charge(
+        &self,
+        store: &Store,
+        book: &mut BudgetEntry,
+        charge: &Charge,
+    ) -> Result<(), BudgetError> {
+        let terms = self.find_terms(charge);
+        let charge = terms.price(charge);
+        let charged = match terms.budgets.iter().find(|budget| budget.name == book.name) {
+            None => self.charge_data_set(store, book, &charge).await,
+            Some(budget) => {
+                let before = book.count_rho();
+                let charged = book.charge(store, &charge, None).await;
+                charged.and_then(|()| Ok(budget.check(before, book.count_rho())?))
+            }
+        };
+        charged.map_err(|error| match error {
+            BudgetError::Refused(rejection) => terms.explain(rejection).into(),
+            error @ BudgetError::Store(_) => error,
+        })
+    }
+
+    /// Charges one data set. Another month of a window keeps its own limit, if it has one.
+    async fn charge_data_set(
         &self,
         store: &Store,
         book: &mut BudgetEntry,
@@ -174,7 +222,13 @@ impl Accountant {
                     None => BudgetEntry::load(store, &name).await?,
                 };
                 match output {
-                    Output::Charge(_) => self.charge(store, &mut book, charge).await?,
+                    Output::Charge(_) => {
+                        let terms = self.find_terms(charge);
+                        if terms.factor.is_some() {
+                            book.reprice(store, &terms.price(charge)).await?;
+                        }
+                        self.charge(store, &mut book, charge).await?;
+                    }
                     _ => book.refund(store, charge).await?,
                 }
                 books.insert(name, book);
@@ -298,6 +352,23 @@ impl BudgetEntry {
         if let Some(job) = self.account.charge(known.as_ref(), charge, limit)? {
             self.jobs.insert(charge.job, job);
             self.changed = true;
+        }
+        Ok(())
+    }
+
+    fn count_rho(&self) -> f64 {
+        self.account.spent(self.name.clone(), OWNER_DELTA).rho
+    }
+
+    /// Raises the cost of a job's rounds to that of `charge`, if the job began on cheaper terms.
+    async fn reprice(&mut self, store: &Store, charge: &Charge) -> Result<(), StoreError> {
+        let Some(known) = self.job(store, &charge.job).await? else { return Ok(()) };
+        let mut raised = known.clone();
+        raised.merge(&JobCharges::in_full(&charge.noise, []));
+        if raised != known {
+            self.jobs.insert(charge.job, raised);
+            self.changed = true;
+            self.recount(store).await?;
         }
         Ok(())
     }

@@ -8,8 +8,10 @@ use chrono::{DateTime, Utc};
 pub use throttle::ThrottledMessage;
 
 pub use crate::accountant::limit::{
-    BUDGET_LIMIT, close_limits, fix_limit, has_lost_trainings, list_limits, open_accountant,
+    BUDGET_LIMIT, close_limits, find_restore_time, fix_limit, has_lost_trainings, list_limits,
+    open_accountant,
 };
+pub use crate::accountant::terms::{ChargeTerms, RowBudget};
 pub use crate::legacy::outage::OutageCause;
 pub use crate::position::{PendingExchange, PositionCounter, is_behind, skip_lost_positions};
 pub use crate::services::client_certificate::use_client_certificate;
@@ -23,6 +25,11 @@ pub use crate::store::snapshot::StoreSnapshot;
 pub use crate::store::standby::{Standby, count_standbys};
 #[cfg(feature = "shared")]
 pub use crate::store::standby::{copy_authority, finish_authority_copy};
+
+/// The sources of a store's key.
+pub mod key_source {
+    pub use crate::store::key_source::{key_from, load_store_key, printed, read};
+}
 
 /// Formats seconds since 1970 as `2026-06-01T09:30:00Z`.
 #[must_use]

@@ -45,6 +45,7 @@ mod fenced;
 pub mod folder;
 mod inputs;
 pub(crate) mod internal;
+pub(crate) mod key_source;
 mod leaves;
 mod long;
 mod machines;
@@ -196,7 +197,8 @@ pub enum StoreError {
     /// The store had a witness that is not given now, or is gone.
     #[error(
         "{}: the store's rollback guard is missing or damaged; pass the same --rollback-guard as before. If the guard is \
-         lost, see `quorate authority recover --help` for an authority and `quorate store restored --help` for an aggregator",
+         lost, run `quorate key rotate` with that flag for a party, and see `quorate authority recover --help` for an authority \
+         and `quorate store restored --help` for an aggregator",
         .0.display()
     )]
     NoWitness(PathBuf),
