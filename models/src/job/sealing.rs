@@ -62,7 +62,12 @@ impl SealingChoice {
         }
         let private = draft.to_private();
         let mut steps = self.list_obstacles(job, &private);
+        let lacks_weights = self.latest.is_some_and(|latest| latest < LAST_EDITION);
         let refusals = [
+            (
+                lacks_weights && private.schema.find_weight().is_some(),
+                "upgrade all services, for the weight column",
+            ),
             (self.sealed == Some(false), "remove --exact or sealed = false"),
             (may_be_private && draft.edition.is_some(), "remove edition"),
             (may_be_private && draft.splits == Some(Splits::Best), "remove splits"),

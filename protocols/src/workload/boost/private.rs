@@ -76,9 +76,13 @@ impl BoostSpec {
 
     /// Lists a remedy for each setting that private trees cannot have.
     pub(super) fn list_private_remedies(&self) -> impl Iterator<Item = &'static str> {
+        let weight = self.schema.find_weight();
         let obstacles = [
             (self.real.is_some() || self.schema.classes.len() != 2, "use a target of two classes"),
-            (self.schema.find_weight().is_some(), "use all rows instead of a weight column"),
+            (
+                weight.is_some_and(|(_, bounds)| bounds.max_positive.is_none()),
+                "use all rows instead of a weight column, or one weight for each class",
+            ),
             (self.is_monotone(), "remove the monotone constraints"),
             // One row could move the date, and so decide whether other rows count.
             (self.validates_by_date(), "remove validation_date"),
@@ -89,6 +93,16 @@ impl BoostSpec {
             (self.depth > MOST_DEPTH, "lower depth to 7"),
         ];
         obstacles.into_iter().filter_map(|(is_found, remedy)| is_found.then_some(remedy))
+    }
+
+    /// Returns the log-odds that the weights of the classes add to every score of private trees.
+    ///
+    /// The bounds of the weight column stand for the weights. The trees grow without them, so a row
+    /// still adds at most 1.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn find_sampling_shift(&self) -> f64 {
+        libm::log(self.schema.most_weight_of(1) / self.schema.most_weight_of(0))
     }
 
     /// Returns what a round of private trees opens.

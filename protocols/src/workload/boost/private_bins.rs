@@ -60,7 +60,7 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64], deviatio
     if next.round == 1 {
         let least = deviation / f64::from(CLASS_WEIGHT);
         let [negative, positive] = read_classes(words).map(|rows| rows.max(least));
-        next.base = round_leaf(libm::log(positive / negative));
+        next.base = round_leaf(libm::log(positive / negative) + spec.find_sampling_shift());
     }
     // A cell below this count is probably empty.
     let least = if is_last { deviation } else { 2.0 * deviation };
