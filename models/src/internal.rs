@@ -30,6 +30,7 @@ pub use crate::schema_file::keys::LabelCheck;
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
 pub use crate::table::folder::list_table_files;
+pub use crate::table::month_filter::{MonthFilter, is_month};
 pub use crate::table::shards::{AnswerVisitor, ShardRunner, wrap_shards};
 pub use crate::table::sketch::{
     LARGE_CHANGE, RowSelection, TableChange, TableSketch, depends_on_order,

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use quorate_protocols::model::ModelState;
 
 use super::LearnError;
+use super::customers::Customers;
 use super::data::Dataset;
 use super::shards::{RowTask, ShardedRows};
 use crate::cores::{on_all_cores, sum_on_cores};
@@ -43,6 +44,8 @@ pub struct RowBlocks {
     pub(super) sharded: Option<ShardedRows>,
     /// The first date of the validation rows. That of a shard follows from the whole table.
     pub(super) newest: Option<f64>,
+    /// The rows by customer, if private trees hide whole customers.
+    pub(super) customers: Option<Customers>,
 }
 
 impl RowBlocks {
@@ -196,6 +199,13 @@ impl<'a> BlockSource<'a> {
         match self {
             Self::Whole(_) => None,
             Self::Stored(rows) => rows.newest,
+        }
+    }
+
+    pub(super) const fn find_customers(self) -> Option<&'a Customers> {
+        match self {
+            Self::Whole(_) => None,
+            Self::Stored(rows) => rows.customers.as_ref(),
         }
     }
 

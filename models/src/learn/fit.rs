@@ -24,10 +24,11 @@ use quorate_protocols::workload::{Column, Schema, Workload, WorkloadKind};
 
 use super::LearnError;
 use super::blocks::{BlockSource, BlockView, RowBlocks, deal_rows};
+use super::customers::Customers;
 use super::data::{ColumnReader, Dataset, UnusableValues};
 use super::held_out::numbers_equal_rows;
 use super::positive::doubt_labels;
-use super::roles::{find_date_column, find_newest, list_dates};
+use super::roles::{doubt_class_weights, find_date_column, find_newest, list_dates};
 use super::shards::{RowChoice, ShardTask, ShardedRows};
 use super::table_read::{ReadSummary, TableRead};
 use super::units::doubt_reaches;
@@ -130,6 +131,11 @@ impl FittedBlocks {
             let taken = read.rows.count();
             remarks.extend((taken < counted).then(|| Remark::warning(too_many(taken, counted))));
         }
+        if workload.has_private_trees() {
+            let unnamed = group_by_customer(&mut read.rows, table)?;
+            let doubts = unnamed.into_iter().chain(doubt_class_weights(&read.roles, schema));
+            remarks.extend(doubts.map(Remark::warning));
+        }
         let date_fault = settle_dates(&mut read, workload)?;
         let TableRead { rows, summary, .. } = read;
         let (losses, unknown_classes) =
@@ -141,6 +147,20 @@ impl FittedBlocks {
         let unread_column = summary.unread.into_iter().next();
         Ok(Self { rows, losses, notes, remarks, unread_column, unknown_classes, role_fault })
     }
+}
+
+/// Notes the customers of the rows, if the owner names them. Returns a warning if some rows have none.
+fn group_by_customer(rows: &mut RowBlocks, table: &Table) -> Result<Option<String>, LearnError> {
+    let Some(name) = table.options().customer() else { return Ok(None) };
+    if table.shards().is_some() {
+        let why = "private trees cannot hide whole customers on Spark; pass `frame.toArrow()`";
+        return Err(LearnError::Data(why.to_owned()));
+    }
+    let unnamed = rows.customers.insert(Customers::read(table, table.position(name)?)).unnamed;
+    table.check_decoding()?;
+    Ok((unnamed > 0).then(|| {
+        format!("{unnamed} rows have no {name}, so epsilon covers each of them only by itself")
+    }))
 }
 
 /// Checks that the rounds of a job are sums over rows.

@@ -14,6 +14,7 @@ pub mod boost;
 pub mod compare;
 pub mod continued;
 pub mod counts;
+mod customers;
 pub mod data;
 mod error_table;
 pub mod evaluate;

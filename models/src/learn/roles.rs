@@ -144,6 +144,26 @@ pub(super) fn find_newest(mut dates: Vec<f64>, permille: u16) -> f64 {
     ends.min_by_key(|end| end.abs_diff(wanted)).map_or(f64::INFINITY, |end| dates[end - 1])
 }
 
+/// Returns a warning if the rows of a class do not have the one weight that private trees assume
+/// for it. `roles` has only the [columns with a role](keep_role_columns).
+pub(super) fn doubt_class_weights(roles: &Dataset, schema: &Schema) -> Option<String> {
+    let (name, of_roles) = (schema.find_weight()?.0, keep_role_columns(schema));
+    (0..).zip(&schema.classes).find_map(|(label, class)| {
+        let rows = roles.labels.iter().zip(roles.list_weights(&of_roles));
+        let own = rows.filter(|(own, _)| **own as usize == label);
+        let (rows, sum) = own.fold((0.0, 0.0), |(rows, sum), own| (rows + 1.0, sum + own.1));
+        let assumed = schema.most_weight_of(label);
+        (sum < 0.9 * assumed * rows).then(|| {
+            format!(
+                "private trees give every row of the class {class:?} the weight {assumed}, but the \
+                 mean of column {name} is {:.2}, so the scores are not calibrated; let all parties \
+                 sample each class at the same rate",
+                sum / rows
+            )
+        })
+    })
+}
+
 /// Returns the column whose dates choose the validation rows.
 pub(super) fn find_date_column(schema: &Schema) -> Option<&str> {
     schema.roles().find(|(_, role)| **role == ColumnRole::ValidationDate).map(|(name, _)| name)

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::agreement::OPEN;
 use super::keys::SchemaKeys;
-use super::{PartySchema, lacks_levels};
+use super::{PartySchema, lacks_levels, read_text};
 use crate::learn::LearnError;
 use crate::learn::roles::{find_aimed_role, keeps_weight};
 use crate::learn::words::key;
@@ -38,6 +38,10 @@ pub struct SchemaDocument {
     pub(super) zones: BTreeMap<String, TimeZone>,
     /// By the name in [`PartySchema::columns`].
     pub(super) traits: BTreeMap<String, ColumnTraits>,
+    /// The owner's name for the column that tells customers apart.
+    pub(super) customer: Option<String>,
+    /// Whether the owner confirms that nearly all labels may be positive.
+    pub(super) mostly_positive: bool,
 }
 
 impl From<PartySchema> for SchemaDocument {
@@ -52,7 +56,19 @@ impl SchemaDocument {
     /// # Errors
     /// [`LearnError::Io`], and [`LearnError::Data`] with the line that is wrong.
     pub fn read(path: &Path) -> Result<Self, LearnError> {
-        let (document, shown) = (Self::from(SchemaKeys::read(path)?), path.display());
+        let shown = path.display().to_string();
+        let text =
+            read_text(path).map_err(|source| LearnError::Io { path: shown.clone(), source })?;
+        Self::parse(&text, &shown)
+    }
+
+    /// Reads the text of the file that messages call `shown`.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] with the line that is wrong.
+    #[doc(hidden)]
+    pub fn parse(text: &str, shown: &str) -> Result<Self, LearnError> {
+        let document = Self::from(SchemaKeys::parse(text, shown)?);
         for (column, texts) in &document.file.values {
             if let Some((own, _)) = texts.iter().find(|(_, job)| job.as_str() == OPEN) {
                 return Err(LearnError::Data(format!(
@@ -68,6 +84,19 @@ impl SchemaDocument {
     pub fn declare_zones(&self, mut options: ReadOptions) -> ReadOptions {
         self.zones.iter().for_each(|(name, zone)| options.declare_zone(name, *zone));
         options
+    }
+
+    /// Returns `options` that locate the header by this file's columns, and read its customers.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn declare_columns(&self, mut options: ReadOptions) -> ReadOptions {
+        let PartySchema { target, identifiers, .. } = &self.file;
+        let columns = self.file.adapt_columns().map(|(own, _)| own.to_owned());
+        let others = target.iter().chain(identifiers).chain(&self.customer).cloned();
+        options.own_names = columns.chain(others).collect();
+        options.customer = self.find_customer();
+        let names = Vec::from_iter(self.customer.iter().chain(&options.customer).cloned());
+        options.keeping(&names)
     }
 
     /// Returns the range of a job's target, if the target is a number.
@@ -195,6 +224,9 @@ impl SchemaDocument {
         if let Some([min, max]) = self.target_range {
             file["target_range"] = json!({ "min": min, "max": max });
         }
+        if let Some(customer) = &self.customer {
+            file["customer"] = json!(customer);
+        }
         for (at, column) in self.file.columns.iter().enumerate() {
             let Some(traits) = self.traits.get(&column.name) else { continue };
             let written = &mut file["columns"][at];
@@ -223,6 +255,9 @@ impl SchemaDocument {
         }
         if !file.identifiers.is_empty() {
             let _ = writeln!(text, "identifiers = {}", write(&file.identifiers));
+        }
+        if let Some(customer) = &self.customer {
+            let _ = writeln!(text, "customer = {}", write(customer));
         }
         text += "columns = [\n";
         for Column { name, kind } in &file.columns {

@@ -1,7 +1,6 @@
 //! The keys of a schema file, and the check of a table's labels against its owner's file.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use quorate_protocols::internal::{DescribedColumn, are_ends};
 use quorate_protocols::workload::Column;
@@ -9,10 +8,9 @@ use serde::Deserialize;
 
 use super::agreement::OPEN;
 use super::{PartySchema, SchemaDocument};
-use crate::learn::LearnError;
 use crate::learn::positive::choose_positive;
 use crate::learn::words::swap_line;
-use crate::table::{LevelIndex, Table, TimeZone};
+use crate::table::{LevelIndex, Table, TimeZone, name_key};
 
 /// Share of positive labels above which a party stops.
 const MOST_POSITIVE: f64 = 0.8;
@@ -42,6 +40,10 @@ pub(crate) struct SchemaKeys {
     /// Columns that identify a row, in vertical jobs. Default: `[]`.
     #[serde(default)]
     identifiers: Vec<String>,
+    /// Column that tells your customers apart. It is never a feature, and the epsilon of private trees then covers all rows of a
+    /// customer.
+    #[serde(default)]
+    customer: Option<String>,
     /// Feature columns.
     #[schema(value_type = Vec<Column>)]
     columns: Vec<DescribedColumn>,
@@ -129,7 +131,7 @@ impl From<SchemaKeys> for SchemaDocument {
         let target_range = keys.target_range.map(|range| range.0);
         let units = || keys.units.iter().map(|(column, unit)| (column.clone(), unit));
         let traits = keys.columns.iter().map(|own| (own.0.name.clone(), own.1)).collect();
-        let file = PartySchema {
+        let mut file = PartySchema {
             target: keys.target,
             classes: if target_range.is_some() { Vec::new() } else { keys.classes },
             positive: keys.positive.filter(|_| target_range.is_none()),
@@ -142,7 +144,11 @@ impl From<SchemaKeys> for SchemaDocument {
         };
         let unit_names =
             units().filter_map(|(column, unit)| Some((column, unit.name.clone()?))).collect();
-        Self { file, target_range, unit_names, zones: keys.zones, traits }
+        let SchemaKeys { customer, mostly_positive, zones, .. } = keys;
+        if let Some(customer) = &customer {
+            file.columns.retain(|column| name_key(&column.name) != name_key(customer));
+        }
+        Self { file, target_range, unit_names, zones, traits, customer, mostly_positive }
     }
 }
 
@@ -165,18 +171,9 @@ pub struct LabelCheck {
 
 impl LabelCheck {
     /// Returns the check that a schema file asks for, or `None` if it has no two classes or sets `mostly_positive`.
-    ///
-    /// # Errors
-    /// As [`PartySchema::read`].
-    pub fn read(path: &Path) -> Result<Option<Self>, LearnError> {
-        Ok(Self::of_keys(SchemaKeys::read(path)?))
-    }
-
-    fn of_keys(keys: SchemaKeys) -> Option<Self> {
-        if keys.mostly_positive {
-            return None;
-        }
-        let file = PartySchema::from(keys);
+    #[must_use]
+    pub fn of(schema: &SchemaDocument) -> Option<Self> {
+        let file = Some(&schema.file).filter(|_| !schema.mostly_positive)?;
         let PartySchema { target, mut classes, .. } = file.adapted();
         let target = target?;
         // `positive` is the owner's text, so it follows a line that swaps the classes. The job's texts keep their meaning.
@@ -244,7 +241,7 @@ mod tests {
             let rows = format!("x,t\n5,\n{}{}", "5,0\n".repeat(zeros), "5,1\n".repeat(ones));
             let mut table = Table::parse(rows.as_bytes()).unwrap();
             table.adapt(&toml::from_str::<PartySchema>(&text).unwrap().own()).unwrap();
-            let check = LabelCheck::of_keys(toml::from_str(&text).unwrap());
+            let check = LabelCheck::of(&toml::from_str(&text).unwrap());
             check.and_then(|check| check.find_fault(&table)).is_some()
         };
         let swap = "values.t = { 1 = '0', 0 = '1' }";

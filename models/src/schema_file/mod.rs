@@ -5,6 +5,7 @@
 //! That line stays with the party, whose data are read by it.
 
 pub(crate) mod agreement;
+mod customer;
 pub(crate) mod describe;
 pub(crate) mod document;
 pub(crate) mod keys;
@@ -118,11 +119,8 @@ pub fn shorten_toml_error(error: toml::de::Error) -> toml::de::Error {
 }
 
 impl SchemaKeys {
-    fn read(path: &Path) -> Result<Self, LearnError> {
-        let shown = path.display();
-        let text =
-            read_text(path).map_err(|source| LearnError::Io { path: shown.to_string(), source })?;
-        toml::from_str(&text).map_err(|error| {
+    fn parse(text: &str, shown: &str) -> Result<Self, LearnError> {
+        toml::from_str(text).map_err(|error| {
             // It shows the line, which can be a whole model.
             let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
             let why: Vec<String> =

@@ -351,6 +351,9 @@ fn header_at(
     head: &[(u64, Vec<KeptCells>)],
     options: &ReadOptions,
 ) -> Result<(usize, bool), FileFault> {
+    if options.is_header_first {
+        return Ok((0, false));
+    }
     if options.expected.is_empty() {
         let at = header_of(head)?;
         return Ok((at, head.get(at..).is_some_and(names_rows)));

@@ -153,6 +153,31 @@ impl CellStore {
         Self { by_cell: self.by_cell, ..Self::new(false) }
     }
 
+    /// Returns only these ascending rows, each of which reads as before.
+    pub(super) fn select(&self, rows: &[usize]) -> Self {
+        let cells = match &self.cells {
+            StoredCells::Texts(all) => {
+                let mut texts = TextCells::default();
+                rows.iter().for_each(|row| texts.push(all.get(*row)));
+                StoredCells::Texts(texts)
+            }
+            StoredCells::Numbers(all) => {
+                let mut numbers = PlainNumbers::default();
+                for cell in rows.iter().map(|row| all.get(*row)) {
+                    if let Cell::Text(text) = cell {
+                        numbers.others.push((numbers.rows, text.into()));
+                    }
+                    numbers.number(if let Cell::Number(value) = cell { value } else { f64::NAN });
+                }
+                StoredCells::Numbers(numbers)
+            }
+        };
+        let last = rows.len().checked_sub(1);
+        let [decimals, open, uneven] = [self.decimals, self.open, self.uneven]
+            .map(|row| Some(rows.binary_search(&row?).unwrap_or_else(|next| next).min(last?)));
+        Self { cells, decimals, by_cell: self.by_cell, open, uneven }
+    }
+
     /// Whether all cells are empty or plain numbers.
     pub(super) fn is_plain(&self) -> bool {
         self.open.is_none()

@@ -5,7 +5,7 @@
 //!
 //! | what | is read as | declared by |
 //! |---|---|---|
-//! | column names | the first line that has all names that the job asks for; it also shows the separator | `rename` |
+//! | column names | the [header](super::TableOrigin::find_header), which also shows the separator | `--schema` |
 //! | sheet of a workbook | the first one with such a line | `--sheet` |
 //! | row | a line, by itself ([`super::rows`]); one that cannot be read is left out, and one of totals is a row | |
 //! | text | UTF-8, and Windows-1252 in a cell that is no UTF-8 | `--encoding` |
@@ -37,7 +37,7 @@ pub enum Reading {
 }
 
 impl ReadOptions {
-    /// Reads a table in which a job asks for these columns, by the names that they have in the table.
+    /// Reads a table whose header is the first line with these names.
     pub fn expecting<'a>(
         mut self,
         reading: Reading,

@@ -6,6 +6,7 @@ use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock};
 
 use super::column::CellStore;
+use super::month_filter::MonthFilter;
 use super::{OwnColumns, ReadOptions, Table, TableColumn, TimePart, name_key};
 use crate::learn::LearnError;
 
@@ -36,6 +37,15 @@ impl LazyStore {
         *self = cells.into();
     }
 
+    /// Returns only these ascending rows, without decoding them.
+    pub(super) fn select(&self, rows: &Arc<[usize]>) -> Self {
+        if let Some(cells) = self.cells.get() {
+            return cells.select(rows).into();
+        }
+        let (all, rows) = (self.clone(), Arc::clone(rows));
+        Self { cells: OnceLock::new(), decode: Some(Arc::new(move || all.decode().select(&rows))) }
+    }
+
     fn decode(&self) -> CellStore {
         self.decode.as_ref().map_or_else(|| CellStore::new(false), |decode| decode())
     }
@@ -63,7 +73,10 @@ impl ReadOptions {
     #[must_use]
     pub fn using<'a>(mut self, names: impl IntoIterator<Item = &'a str>, own: &OwnColumns) -> Self {
         let used = self.used.get_or_insert_default();
-        for name in names.into_iter().flat_map(|name| [name.to_owned(), own.supplied_name(name)]) {
+        let dates = self.months.iter().map(MonthFilter::column);
+        let mut names = Vec::from_iter(names.into_iter().map(str::to_owned));
+        names.extend(dates.chain(self.customer.as_deref()).map(str::to_owned));
+        for name in names.into_iter().flat_map(|name| [own.supplied_name(&name), name]) {
             used.extend(TimePart::split(&name).map(|(source, _)| name_key(source)));
             used.insert(name_key(&name));
         }

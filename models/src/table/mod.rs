@@ -28,6 +28,7 @@ mod header;
 mod input;
 mod lake;
 mod lazy;
+pub(crate) mod month_filter;
 mod numbers;
 mod opening;
 mod origin;
@@ -87,6 +88,7 @@ use fault::{FileFault, PartLabel};
 use header::HeaderIndex;
 pub(crate) use lazy::LARGE_TABLE_CELLS;
 use lazy::LazyStore;
+use month_filter::MonthFilter;
 use numbers::{AmbiguousNumbers, Style};
 
 use crate::learn::LearnError;
@@ -115,7 +117,7 @@ pub struct ReadOptions {
     /// How much of the table follows from its rows.
     #[doc(hidden)]
     pub reading: Reading,
-    /// Keys of the column names that a job asks for: the first line that has them all is the line with the names.
+    /// Keys of column names: the first line that has them all is the header.
     #[doc(hidden)]
     pub expected: Vec<String>,
     /// Whether the cells of a workbook are read as they are stored, not as they are shown.
@@ -131,6 +133,14 @@ pub struct ReadOptions {
     pub(crate) is_names_only: bool,
     /// The declared zones of local times, by the key of the job's column name.
     pub(crate) zones: Vec<(String, TimeZone)>,
+    /// The columns of the owner's schema file, which [locate the header](TableOrigin::find_header).
+    pub(crate) own_names: Vec<String>,
+    /// Whether the first line is the header, whatever follows it.
+    pub(crate) is_header_first: bool,
+    /// The job's name for the column that tells customers apart.
+    pub(crate) customer: Option<String>,
+    /// The months to which a [`TableOrigin`] restricts its rows.
+    pub(crate) months: Option<MonthFilter>,
 }
 
 impl ReadOptions {
@@ -139,6 +149,13 @@ impl ReadOptions {
     pub fn keeping(mut self, texts: &[String]) -> Self {
         self.texts.extend_from_slice(texts);
         self
+    }
+
+    /// Returns the job's name for the column that tells customers apart.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn customer(&self) -> Option<&str> {
+        self.customer.as_deref()
     }
 
     fn keeps_text(&self, name: &str) -> bool {
@@ -209,6 +226,8 @@ pub struct Table {
     decoding_fault: Arc<OnceLock<String>>,
     /// Where all rows are, if those here are only a sample.
     shards: Option<shards::Shards>,
+    /// The rows that a [`MonthFilter`] has left out, and a sentence about them.
+    other_months: Option<(usize, String)>,
 }
 
 /// What a column is, beyond what its cells show.
@@ -273,6 +292,7 @@ impl Table {
             options,
             decoding_fault,
             shards,
+            other_months: None,
         }
     }
 
@@ -681,7 +701,7 @@ const fn are_mostly_dates(dates: usize, others: usize) -> bool {
 }
 
 /// A cell's text.
-fn shown(cell: Cell<'_>) -> String {
+pub(crate) fn shown(cell: Cell<'_>) -> String {
     match cell {
         Cell::Empty => String::new(),
         Cell::Number(value) => column::printed(value),

@@ -80,14 +80,17 @@ pub(super) fn separated<'a>(
     let mut readers: Vec<RowReader<&[u8]>> = readers.collect();
     // The most names in one line, that line, its separator and its cells.
     let mut best = (0, line, b',', 0);
-    for _ in 0..HEAD {
-        if best.0 == options.expected.len() {
+    for _ in 0..if options.is_header_first { 1 } else { HEAD } {
+        if best.0 == options.expected.len() && !options.is_header_first {
             break;
         }
         for rows in &mut readers {
             let separator = rows.separator;
             let Some(Ok(record)) = rows.next()? else { continue };
-            let found = options.expected_in(record.cells());
+            let found = match options.is_header_first {
+                true => record.cells().filter(|name| !name.is_empty()).count(),
+                false => options.expected_in(record.cells()),
+            };
             if found > best.0 {
                 let named = record.cells().enumerate().filter(|(_, name)| !name.is_empty());
                 best = (found, record.line, separator, named.last().map_or(0, |(at, _)| at + 1));

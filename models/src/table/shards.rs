@@ -10,6 +10,7 @@ use quorate_protocols::wire::{decode_own, encode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::month_filter::MonthFilter;
 use super::{DateOrder, Decimal, OwnColumns, ReadOptions, Reading, Table, TableOrigin, TimeZone};
 use crate::learn::LearnError;
 
@@ -33,6 +34,7 @@ pub(crate) struct ShardReading {
     texts: Vec<String>,
     used: Option<BTreeSet<String>>,
     zones: Vec<(String, TimeZone)>,
+    months: Option<MonthFilter>,
     rename: BTreeMap<String, String>,
     values: BTreeMap<String, BTreeMap<String, String>>,
     units: BTreeMap<String, f64>,
@@ -40,9 +42,9 @@ pub(crate) struct ShardReading {
 
 impl ShardReading {
     pub(crate) fn read(self, shard: &TableOrigin) -> Result<Table, LearnError> {
-        let Self { decimal, dates, texts, used, zones, rename, values, units } = self;
+        let Self { decimal, dates, texts, used, zones, months, rename, values, units } = self;
         let options = ReadOptions { decimal, dates, texts, used, zones, ..ReadOptions::default() };
-        let options = ReadOptions { reading: Reading::ByCell, rowless: true, ..options };
+        let options = ReadOptions { reading: Reading::ByCell, rowless: true, months, ..options };
         let mut table = shard.read(&options.deferring())?;
         table.adapt(&OwnColumns { rename, values, units })?;
         // Messages count the lines within the shard.
@@ -103,9 +105,9 @@ impl Table {
 pub fn wrap_shards(sample: TableOrigin, runner: Arc<dyn ShardRunner>) -> TableOrigin {
     TableOrigin::Program(Arc::new(move |options| {
         let table = sample.read(&ReadOptions { reading: Reading::ByCell, ..options.clone() })?;
-        let ReadOptions { decimal, dates, texts, used, zones, .. } = options.clone();
+        let ReadOptions { decimal, dates, texts, used, zones, months, .. } = options.clone();
         let reading =
-            ShardReading { decimal, dates, texts, used, zones, ..ShardReading::default() };
+            ShardReading { decimal, dates, texts, used, zones, months, ..ShardReading::default() };
         Ok(Table { shards: Some(Shards { runner: Arc::clone(&runner), reading }), ..table })
     }))
 }

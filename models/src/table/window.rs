@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use chrono::{Datelike as _, NaiveDate};
+use serde::{Deserialize, Serialize};
 
 use super::{Cell, Dates, Table};
 
@@ -13,8 +14,8 @@ const MOST_MONTHS: i32 = 60;
 const LEAST_DAYS: usize = 7;
 
 /// A month of the calendar.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Month(i32);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Month(pub(super) i32);
 
 impl Month {
     /// Parses a text such as `2026-06`.
@@ -23,12 +24,12 @@ impl Month {
         Self::new(year, month)
     }
 
-    fn new(year: &str, month: &str) -> Option<Self> {
+    pub(super) fn new(year: &str, month: &str) -> Option<Self> {
         let year = year.parse().ok().filter(|year| (1970..2200).contains(year))?;
         NaiveDate::from_ymd_opt(year, month.parse().ok()?, 1).map(Self::of)
     }
 
-    fn of(day: NaiveDate) -> Self {
+    pub(super) fn of(day: NaiveDate) -> Self {
         Self(12 * day.year() + day.month0().cast_signed())
     }
 

@@ -41,6 +41,11 @@ impl<'a> PlacedBlock<'a> {
         Ok(Self { spec, block, sources, roles, role_schema })
     }
 
+    /// Returns the block's place in its table.
+    pub(super) const fn number(&self) -> usize {
+        self.block.number
+    }
+
     /// Returns the places of one column that trees split.
     pub(super) fn read_places(&self, column: usize) -> Result<Vec<u32>, LearnError> {
         let numbers = match self.sources[column] {

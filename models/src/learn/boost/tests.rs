@@ -1,5 +1,6 @@
 mod blocks;
 mod blurred;
+mod customers;
 mod many_seeds;
 mod monotone;
 mod private;

@@ -2,7 +2,8 @@
 //!
 //! # Security
 //! What a row adds depends only on that row and on the opened model, and is at most [`FULL`]
-//! whatever the model is. Rounding a sum afterwards keeps both the direction and that bound.
+//! whatever the model is. Rounding a sum afterwards keeps both the direction and that bound. If the
+//! rows have [`Customers`], the same holds for all rows of one.
 
 use core::hint::select_unpredictable;
 use std::collections::BTreeMap;
@@ -17,18 +18,22 @@ use quorate_protocols::workload::{BoostSpec, HistogramLayout};
 
 use super::super::super::LearnError;
 use super::super::super::blocks::BlockSource;
+use super::super::super::customers::{Customers, RowScore};
 use super::super::super::data::weigh_once;
 use super::super::block::BinnedBlock;
 use super::super::descent::{BinnedColumn, Descent};
 use super::super::plan::list_values;
 use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, to_len};
-use crate::cores::{count_workers, fold_on_cores};
+use crate::cores::{count_workers, fold_on_cores, on_all_cores};
 
 /// Bits that a party drops from its sums. Rare cases leave a negative row less than one unit.
 const FINE_BITS: u32 = 12;
 /// The weight 1.
 const FULL: f64 = (1u32 << (ROW_BITS + FINE_BITS)) as f64;
+/// The longest vector of a customer's scores. It is below [`FULL`], because each node or leaf that a
+/// customer reaches adds its own rounding.
+const CUSTOMER_LENGTH: u32 = 4000 << FINE_BITS;
 
 /// Returns the body of a round, given the words of [`Booster::private`].
 pub(super) fn finish(spec: &BoostSpec, boost: &Boost, mut words: Vec<i64>) -> Vec<i64> {
@@ -43,29 +48,43 @@ fn to_units(weight: f64) -> i64 {
     (weight.clamp(0.0, 1.0) * FULL) as i64
 }
 
-/// Returns whether each row is positive, and its weight, which is 0 if the row does not count.
-fn weigh_rows(block: &BinnedBlock) -> impl Iterator<Item = (bool, f64)> {
-    weigh_once(&block.labels).zip(&block.scores).map(|((label, once), score)| {
+/// Returns what each row adds, given its place among the open nodes. `bars` are those of the nodes,
+/// or `None` in the round of the leaves. `shift` is the part of a score that training ignores.
+fn score_rows(
+    block: &BinnedBlock,
+    nodes: impl Iterator<Item = usize>,
+    bars: Option<&[f64]>,
+    shift: f64,
+) -> Vec<RowScore> {
+    let rows = weigh_once(&block.labels).zip(&block.scores).zip(nodes);
+    let score = |(((label, once), score), node): (((u32, i64), &i64), usize)| {
         // Within these bounds, the exponential function takes the same way for every row.
-        let ratio = libm::exp((*score as f64 * SCORE_UNIT).clamp(-40.0, 40.0)) / FULL_ODDS;
-        let weight = select_unpredictable(label == 1, 1.0 / ratio, ratio);
-        (label == 1, weight.min(1.0) * once as f64)
-    })
+        let odds = libm::exp((*score as f64 * SCORE_UNIT - shift).clamp(-40.0, 40.0));
+        let (is_positive, ratio) = (label == 1, odds / FULL_ODDS);
+        let weight = select_unpredictable(is_positive, 1.0 / ratio, ratio).min(1.0) * once as f64;
+        let Some(bars) = bars else {
+            return RowScore {
+                place: 2 * node + usize::from(is_positive),
+                units: to_units(weight),
+            };
+        };
+        let negative = -to_units(bars[node] * weight);
+        RowScore {
+            place: node,
+            units: select_unpredictable(is_positive, to_units(weight), negative),
+        }
+    };
+    rows.map(score).collect()
 }
 
 /// Adds the scores of rows to the cells of all columns, in the histogram of each row's node.
 fn add_scores(
     block: &BinnedBlock,
-    (nodes, bars): (&[usize], &[f64]),
+    scores: &[RowScore],
     layout: &HistogramLayout,
     histograms: &mut [i64],
 ) {
-    let score = |((is_positive, weight), node): ((bool, f64), &usize)| {
-        let own =
-            select_unpredictable(is_positive, to_units(weight), -to_units(bars[*node] * weight));
-        (node * layout.cells, own)
-    };
-    let scores = Vec::from_iter(weigh_rows(block).zip(nodes).map(score));
+    let scores = Vec::from_iter(scores.iter().map(|own| (own.place * layout.cells, own.units)));
     for (own, column) in layout.columns.iter().zip(block.columns.iter()) {
         let cells = &mut histograms[own.start..];
         match column {
@@ -97,6 +116,30 @@ fn score_sides(histogram: &[i64], layout: &HistogramLayout, sides: &[Side]) -> V
     sides.iter().map(score).collect()
 }
 
+/// What decides the score of each row in a round of splits or leaves.
+struct TreeRound<'a> {
+    boost: &'a Boost,
+    layout: &'a HistogramLayout,
+    bars: Option<&'a [f64]>,
+    shift: f64,
+    customers: Option<&'a Customers>,
+}
+
+/// Returns for each row of each block whether a round of counts leaves it out, so that one row of
+/// each customer is left.
+fn choose_uncounted(
+    customers: &Customers,
+    rows: BlockSource<'_>,
+    held_out: &[Vec<bool>],
+) -> Result<Vec<Vec<bool>>, LearnError> {
+    let labels = rows.map(|block| Ok(block.read_labelled(&[])?.labels))?.concat();
+    let each = weigh_once(&labels).zip(held_out.iter().flatten());
+    let mut counts = Vec::from_iter(each.map(|((_, once), is_out)| once == 1 && !is_out));
+    customers.keep_one_row(&mut counts);
+    let mut is_out = counts.into_iter().map(|counts| !counts);
+    Ok(held_out.iter().map(|block| is_out.by_ref().take(block.len()).collect()).collect())
+}
+
 impl Booster {
     /// Returns the body of a round before any rounding.
     pub(super) fn private(
@@ -110,18 +153,19 @@ impl Booster {
             return self.count_private_cells((spec, rows), boost, to_len(open)?);
         }
         let layout = self.bin_rows(&spec.with_precision_for(&boost.cuts), boost, rows)?;
+        let (shift, customers) = (spec.find_sampling_shift(), rows.find_customers());
+        let mut round = TreeRound { boost, layout: &layout, bars: None, shift, customers };
         if step == PrivateStep::Leaves {
-            return self.sum_nodes(boost, &layout, to_len(open)?, |block, leaves, sums| {
-                for ((is_positive, weight), leaf) in weigh_rows(block).zip(leaves) {
-                    sums[2 * leaf + usize::from(is_positive)] += to_units(weight);
-                }
+            return self.sum_nodes(&round, to_len(open)?, |_, scores, sums| {
+                scores.iter().for_each(|own| sums[own.place] += own.units);
             });
         }
         let (bars, sides) = (boost.list_bars(spec), draw_sides(spec, boost));
-        let add = |block: &BinnedBlock, nodes: &[usize], sums: &mut [i64]| {
-            add_scores(block, (nodes, &bars), &layout, sums);
+        round.bars = Some(&bars);
+        let add = |block: &BinnedBlock, scores: &[RowScore], sums: &mut [i64]| {
+            add_scores(block, scores, &layout, sums);
         };
-        let histograms = self.sum_nodes(boost, &layout, bars.len() * layout.cells, add)?;
+        let histograms = self.sum_nodes(&round, bars.len() * layout.cells, add)?;
         let nodes = histograms.chunks(layout.cells);
         Ok(nodes.flat_map(|histogram| score_sides(histogram, &layout, &sides)).collect())
     }
@@ -134,7 +178,10 @@ impl Booster {
         len: usize,
     ) -> Result<Vec<i64>, LearnError> {
         let (width, missing) = (PRIVATE_CELLS + 1, (missing_place(spec), u32::MAX));
+        let choose = |customers| choose_uncounted(customers, rows, &self.held_out);
+        let uncounted = rows.find_customers().map(choose).transpose()?;
         self.sum_placed((spec, rows), len, |block, held_out, words| {
+            let held_out = uncounted.as_ref().map_or(held_out, |all| &all[block.number()]);
             let (cells, classes) = words.split_at_mut(boost.cuts.len() * width);
             let labels = block.roles.weighted_labels().zip(held_out);
             for ((label, once), is_held_out) in labels.filter(|_| boost.round == 0) {
@@ -151,14 +198,14 @@ impl Booster {
     }
 
     /// Brings the scores up to date, and returns the sum of what the blocks `add` to `len` words,
-    /// given each row's place among the open nodes.
+    /// given what each row adds.
     fn sum_nodes(
         &mut self,
-        boost: &Boost,
-        layout: &HistogramLayout,
+        round: &TreeRound<'_>,
         len: usize,
-        add: impl Fn(&BinnedBlock, &[usize], &mut [i64]) + Sync,
+        add: impl Fn(&BinnedBlock, &[RowScore], &mut [i64]) + Sync,
     ) -> Result<Vec<i64>, LearnError> {
+        let TreeRound { boost, layout, bars, shift, customers } = *round;
         let (growing, complete) = boost.trees.split_last().ok_or(LearnError::State)?;
         let new = complete.get(self.progress.trained..).ok_or(LearnError::State)?;
         let describe = |tree| Descent::new(tree, &layout.columns);
@@ -166,19 +213,39 @@ impl Booster {
         let values = Vec::from_iter(new.iter().map(list_values).enumerate());
         // Every node splits, so the open nodes are the last ones.
         let (descent, first) = (describe(growing), growing.nodes.len() / 2);
-        let add_block = |block: &mut BinnedBlock, sums: &mut [i64]| {
+        let score = |block: &mut BinnedBlock| {
             block.add_trees((&values, 1), &descents);
             let leaves = block.find_leaves(&descent);
             let nodes = (0..block.rows()).map(|row| usize::from(leaves.get(row)) - first);
-            add(block, &Vec::from_iter(nodes), sums);
+            score_rows(block, nodes, bars, shift)
         };
-        let fault = OnceLock::new();
+        // A customer's rows can be in any blocks, so clipping takes a pass of its own.
+        let mut clipped = Vec::new();
+        if let Some(customers) = customers {
+            let score = |block: &mut BinnedBlock| {
+                let mut scores = Vec::new();
+                block.with_columns(|block| scores = score(block)).map(|()| scores)
+            };
+            for scores in on_all_cores(&mut self.training, score) {
+                clipped.extend(scores?);
+            }
+            customers.clip(&mut clipped, CUSTOMER_LENGTH);
+        }
+        let (fault, mut rest) = (OnceLock::new(), clipped.as_slice());
+        let blocks = self.training.iter_mut().map(|block| (rest.split_off(..block.rows()), block));
         let parts = fold_on_cores(
-            self.training.iter_mut(),
+            blocks,
             count_workers(len),
             || vec![0; len],
-            |sums, block| {
-                if let Err(error) = block.with_columns(|block| add_block(block, sums)) {
+            |sums, (clipped, block)| {
+                let add_block = |block: &mut BinnedBlock| match clipped {
+                    Some(scores) => add(block, scores, sums),
+                    None => {
+                        let scores = score(block);
+                        add(block, &scores, sums);
+                    }
+                };
+                if let Err(error) = block.with_columns(add_block) {
                     _ = fault.set(error);
                 }
             },

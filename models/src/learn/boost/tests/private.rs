@@ -13,6 +13,7 @@ use quorate_protocols::sealed::{
     CLASS_WEIGHT, PrivateStep, checked::PROTOCOL_ID, draw_sides, open_in_clear,
 };
 use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{ColumnRole, WeightBounds};
 
 use super::blurred::{make_rows, make_trees, score_values};
 use super::*;
@@ -22,15 +23,15 @@ const ROW: i64 = 1 << ROW_BITS;
 const DELTA: f64 = 1e-6;
 
 /// A job of private trees, with the secret keys of its servers.
-struct PrivateJob {
+pub(super) struct PrivateJob {
     spec: BoostSpec,
-    manifest: Manifest,
+    pub(super) manifest: Manifest,
     keys: [Identity; 3],
 }
 
 impl PrivateJob {
     /// Returns a job with this share of the noise that `epsilon` needs.
-    fn new(spec: BoostSpec, epsilon: f64, share: f64) -> Self {
+    pub(super) fn new(spec: BoostSpec, epsilon: f64, share: f64) -> Self {
         let (keys, name) =
             ([1, 2, 3].map(|byte| Identity::from_bytes(&[byte; 64])), Name::new("t"));
         let noise = NoiseSpec {
@@ -60,7 +61,7 @@ impl PrivateJob {
     }
 
     /// Trains, and shows `visit` the model before each round.
-    fn train(&self, data: &Dataset, mut visit: impl FnMut(&ModelState)) -> ModelState {
+    pub(super) fn train(&self, data: &Dataset, mut visit: impl FnMut(&ModelState)) -> ModelState {
         let tables = BTreeMap::from([("a".to_owned(), data.clone())]);
         let open = |round, state: &ModelState, sum: OpenedSum| {
             visit(state);
@@ -75,7 +76,7 @@ impl PrivateJob {
     }
 }
 
-fn subtract(first: &[i64], second: &[i64]) -> Vec<i64> {
+pub(super) fn subtract(first: &[i64], second: &[i64]) -> Vec<i64> {
     first.iter().zip(second).map(|(first, second)| first - second).collect()
 }
 
@@ -151,6 +152,28 @@ fn default_trees_find_a_rare_corner_and_a_missing_value() {
     let scores = score_values(&job.spec, &state, &rows);
     let is_found = Vec::from_iter(scores.iter().map(|score| *score > 0.5));
     assert_eq!(is_found, [true, true, false, false, false], "{scores:?}");
+}
+
+#[test]
+fn a_weight_for_each_class_only_shifts_the_scores() {
+    let plain = BoostSpec { trees: 6, ..make_trees(1, None).with_private_defaults() };
+    let mut weighted = plain.clone();
+    weighted.schema.add_role("w", ColumnRole::Weight(WeightBounds::new(20.0, Some(1.0))));
+    let row = |row: u32| match row % 100 >= 80 && row.is_multiple_of(3) {
+        true => format!("0.{:02},1,1\n", row % 100),
+        false => format!("0.{:02},20,0\n", row % 100),
+    };
+    let text = format!("x0,w,y\n{}", String::from_iter((0..3000).map(row)));
+    let [plain, weighted] = [plain, weighted].map(|spec| {
+        let job = PrivateJob::new(spec.clone(), 4.0, 1e-3);
+        let table = Table::parse(text.as_bytes()).unwrap();
+        let data = crate::internal::read_all_rows(&table, &job.manifest.workload).unwrap();
+        let state = job.train(&data, |_| {});
+        let boost = trees(&state).unwrap();
+        let scores = BinnedRows::new(&spec, boost, &data).unwrap().scores(&spec, boost);
+        scores[90][0] as f64 * SCORE_UNIT
+    });
+    assert!(plain > -1.5 && (plain - weighted - 20f64.ln()).abs() < 0.05, "{plain} {weighted}");
 }
 
 #[test]

@@ -1,0 +1,86 @@
+//! Bounds what all rows of one customer add to a round of private trees by what one row adds.
+//! `docs/spec/private.md` has the proof.
+//!
+//! # Security
+//! What becomes of a row depends only on the rows of its own customer.
+
+use std::collections::HashMap;
+
+use super::fit::key;
+use crate::table::{Table, shown};
+
+/// What a row adds to a round.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct RowScore {
+    /// The node, or the class and leaf. It is below [`MOST_PLACES`].
+    pub(super) place: usize,
+    pub(super) units: i64,
+}
+
+/// Both classes in each leaf of the deepest private trees.
+const MOST_PLACES: usize = 256;
+
+/// The rows of a table by customer.
+pub(super) struct Customers {
+    /// The rows of each customer, in the order of the table.
+    rows: Vec<Vec<usize>>,
+    /// A hash of each customer's name.
+    draws: Vec<u64>,
+    /// Rows that name no customer. Each is one by itself.
+    pub(super) unnamed: usize,
+}
+
+impl Customers {
+    /// Groups the rows by their texts in a column.
+    pub(super) fn read(table: &Table, position: usize) -> Self {
+        let apart = table.decode_apart(position);
+        let (table, position) = apart.as_ref().map_or((table, position), |own| (own, 0));
+        let mut known = HashMap::new();
+        let mut all = Self { rows: Vec::new(), draws: Vec::new(), unnamed: 0 };
+        for row in 0..table.rows() {
+            let (cell, next) = (table.cell(row, position), all.rows.len());
+            let text = shown(cell);
+            let number = match cell.is_missing() {
+                true => next,
+                false => *known.entry(text.trim().to_owned()).or_insert(next),
+            };
+            if number == next {
+                all.unnamed += usize::from(cell.is_missing());
+                all.rows.push(Vec::new());
+                all.draws.push(key(&[text.trim().as_bytes()]));
+            }
+            all.rows[number].push(row);
+        }
+        all
+    }
+
+    /// Leaves one of the rows of each customer that count.
+    ///
+    /// Counts are whole numbers. Fractions of a row would be rounded, and could move every cell that
+    /// they touch by a whole row.
+    pub(super) fn keep_one_row(&self, counts: &mut [bool]) {
+        for (rows, draw) in self.rows.iter().zip(&self.draws) {
+            let counted = Vec::from_iter(rows.iter().copied().filter(|row| counts[*row]));
+            let chosen = draw.checked_rem(counted.len() as u64);
+            (0..).zip(counted).for_each(|(at, row)| counts[row] = chosen == Some(at));
+        }
+    }
+
+    /// Scales down the scores of each customer, until the sums of their absolute values by place
+    /// have a Euclidean length of at most `limit`.
+    pub(super) fn clip(&self, scores: &mut [RowScore], limit: u32) {
+        let mut sums = [0u128; MOST_PLACES];
+        for rows in &self.rows {
+            for score in rows.iter().map(|row| scores[*row]) {
+                sums[score.place] += u128::from(score.units.unsigned_abs());
+            }
+            let square = |row: &usize| core::mem::take(&mut sums[scores[*row].place]).pow(2);
+            let length = rows.iter().map(square).sum::<u128>().isqrt() + 1;
+            let length = i64::try_from(length).unwrap_or(i64::MAX).max(limit.into());
+            for row in rows {
+                // The division rounds towards 0.
+                scores[*row].units = scores[*row].units * i64::from(limit) / length;
+            }
+        }
+    }
+}
