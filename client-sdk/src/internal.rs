@@ -3,6 +3,7 @@
 
 pub use quorate_models::internal::LabelCheck;
 pub use quorate_models::internal::RowBlocks;
+pub use quorate_models::internal::is_month;
 pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::write_beside;
@@ -16,11 +17,16 @@ pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{
     MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults, find_label_fault,
 };
+pub use quorate_runtime::internal::key_source::load_store_key;
 
+pub use crate::decision::{DEFAULT_TRAININGS, Decision, Level, MonthlyBudgets, name_month};
+pub use crate::party::connecting::PartySettings;
 pub use crate::party::data::list_findings;
 pub use crate::party::finding::TableFinding;
+pub use crate::party::job_end::{JobEnd, run_to_end};
 pub use crate::party::own_checks::{
-    blame_unread_column, check_answered, check_counted, check_scored, check_trained, decline_job,
-    describe_lost_rows, find_reversed_labels, inspect_table, read_table,
+    TableFault, check_columns, check_counted, decline_job, find_table_fault, inspect_table,
+    read_table,
 };
+pub use crate::party::owner_rules::{OwnerRules, find_rules, pin_job_schema};
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};

@@ -22,6 +22,7 @@ use crate::invitations::{
 use crate::keys::{self, PinnedAuthority};
 use crate::machine::log_line;
 use crate::party::PartyError;
+use crate::positions::close_store;
 use crate::store::{Batch, DATABASE, Store, StoreError, StoreOptions};
 use crate::transport::{Ask, CallError, Transport};
 
@@ -192,8 +193,13 @@ async fn own_keys(store: &Store, name: &Name, epoch: u32) -> Result<StoredIdenti
     match StoredIdentity::load(store, slot).await? {
         Some(known) if known.epoch >= epoch => Ok(known),
         _ => {
+            // The authority knows the party by keys that this store lacks, and so may its jobs.
+            let event = match epoch {
+                0 => Batch::new(),
+                _ => close_store(store, name, "an invitation replaces the party's keys").await?,
+            };
             let fresh = StoredIdentity::generate(epoch);
-            store.commit(fresh.put(Batch::new(), slot)).await?;
+            store.commit(fresh.put(event, slot)).await?;
             Ok(fresh)
         }
     }

@@ -30,7 +30,7 @@ use crate::identity::{StoredIdentity, load_or_create_identity};
 use crate::legacy::pin::BrokenPin;
 use crate::machine::log_line;
 use crate::party::PartyError;
-use crate::positions::PositionExchange;
+use crate::positions::{PositionExchange, close_store};
 use crate::store::{Batch, Store, StoreError};
 use crate::transport::{Ask, CallError, Transport};
 
@@ -479,6 +479,10 @@ pub async fn rotate(
         if !authorities.iter().any(known) {
             return Err(PartyError::Config(format!("{key} knows the old keys: name it too")));
         }
+    }
+    if store.was_rolled_back().await? {
+        let why = "the rollback guard is ahead, or lost";
+        store.commit(close_store(store, name, why).await?).await?;
     }
     let old = load_or_create_identity(store, name.as_str()).await?;
     let slot = pending(name);

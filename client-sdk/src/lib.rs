@@ -6,6 +6,7 @@
 #![warn(missing_docs, clippy::missing_errors_doc)]
 
 pub mod api;
+mod decision;
 pub mod engine;
 #[doc(hidden)]
 pub mod internal;

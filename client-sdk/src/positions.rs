@@ -13,7 +13,7 @@ use quorate_runtime::internal::{PositionCounter, close_limits, is_behind};
 use crate::backoff::Backoff;
 use crate::machine::log_line;
 use crate::party::PartyError;
-use crate::store::Store;
+use crate::store::{Batch, Store, StoreError};
 use crate::transport::{Ask, CallError, Transport};
 
 /// Retries of a request that does not wait. If the last position of a job is lost, an older copy goes unnoticed.
@@ -31,6 +31,17 @@ async fn reject_behind(store: &Store) -> Result<(), PartyError> {
          rotate --store {dir}`, and do not repeat the numbers of those jobs"
     );
     Err(Rejection::new(Code::StoreRolledBack, why).into())
+}
+
+/// Closes the budgets and counts of a store that cannot prove itself current, and makes its tables
+/// count as changed. Returns the audit event, which the caller commits with its own reaction.
+pub(crate) async fn close_store(
+    store: &Store,
+    party: &Name,
+    why: &str,
+) -> Result<Batch, StoreError> {
+    close_limits(store).await?;
+    Ok(Batch::new().fact(log_line("", party.as_str(), &AuditEvent::job("store.restored", why))))
 }
 
 pub(crate) struct PositionExchange<'a> {
@@ -84,10 +95,8 @@ impl PositionExchange<'_> {
         if let Some(behind) = self.counter.compare(&answer).await?
             && !is_behind(store).await?
         {
-            close_limits(store).await?;
-            let note = format!("{} holds a later position", self.name_peer());
-            let event = log_line("", self.party.as_str(), &AuditEvent::job("store.restored", note));
-            store.commit(behind.fact(event)).await?;
+            let why = format!("{} holds a later position", self.name_peer());
+            store.commit(behind.and(close_store(store, self.party, &why).await?)).await?;
         }
         Ok(true)
     }

@@ -26,6 +26,7 @@ use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::accountant::{Accountant, BudgetError};
+use crate::decision::{DecidedBudgets, OwnReading};
 use crate::party::PartyError;
 use crate::store::{Batch, Store};
 use crate::table::Table;
@@ -36,6 +37,7 @@ pub use erasure::{
 };
 pub(crate) use history::{DataSetHistory, HISTORY};
 use history::{Sketches, TableUse, Verdict};
+pub(crate) use trainings::find_excess_trainings;
 
 /// Kind of the records with what a running job was given, by its id. A job without one runs by the rules of an earlier version.
 pub(crate) const GIVEN: &str = "table-of";
@@ -108,8 +110,10 @@ pub struct TableMemory {
     pub(crate) job: String,
     /// Whether the owner agrees that a change may show.
     pub(crate) seen_alone: bool,
-    /// The rows that have a label by the owner's schema file.
-    pub(crate) own_selection: Option<RowSelection>,
+    /// How the owner wants the table read.
+    pub(crate) reading: OwnReading,
+    /// The budgets that the owner's decision gives the rows.
+    pub(crate) budgets: Option<DecidedBudgets>,
     /// The owner's limit on sealed trainings.
     pub(crate) most_trainings: Option<u32>,
     /// Whether the job has counted rows before.
@@ -125,6 +129,8 @@ pub(crate) struct VersionGuard {
     pub(crate) next: u32,
     /// Whether a lower version stands for a table, and not only for this party's averages.
     pub(crate) has_earlier_tables: bool,
+    /// When the store was restored, or 0. It may have forgotten variants of the tables from before.
+    pub(crate) restored_ms: u64,
     /// Whether the job's noise hides a record, together with all earlier jobs on the data set.
     pub(crate) hides_records: bool,
     /// Whether every authority knows that a small change is no companion.
@@ -229,7 +235,8 @@ impl TableMemory {
             let _turn = self.turn.lock().await;
             let (workload, key) = (&job.workload, history::load_key(&self.store).await?);
             let is_exact = self.guard.is_some_and(|guard| !guard.hides_records);
-            let (asked, own) = (RowSelection::of(workload), self.own_selection.as_ref());
+            let (asked, own) = (RowSelection::of(workload), self.find_own_selection());
+            let own = own.as_ref();
             copies::migrate(&self.store, own.unwrap_or(&asked)).await?;
             let history = DataSetHistory::load(&self.store, &self.data_set).await?;
             let selection = history.choose_selection(&asked, own, is_exact);
@@ -277,11 +284,21 @@ impl TableMemory {
         })
     }
 
+    /// Returns the rows that have a label by the owner's schema file.
+    fn find_own_selection(&self) -> Option<RowSelection> {
+        RowSelection::of_own(&self.reading.schema.as_ref()?.file)
+    }
+
     /// Makes a job with noise charge every month that its table holds. Returns the other months,
     /// unless the job opens exact sums.
     fn charge_window(&self, table: &Table, job: &Manifest) -> anyhow::Result<OtherMonths> {
         if job.privacy.noise().is_none() && !job.is_sealed() {
             return Ok(OtherMonths::default());
+        }
+        // The gate has charged the months of a decision.
+        if let Some(months) = &self.reading.months {
+            let names = months.list_months().into_iter().filter(|own| *own != self.data_set);
+            return Ok(OtherMonths { names: names.collect(), is_window: true });
         }
         let others = OtherMonths::find(table, &self.data_set);
         if job.privacy.noise().is_some() && !others.names.is_empty() {
@@ -318,10 +335,12 @@ impl TableMemory {
         used: &TableUse,
     ) -> anyhow::Result<(Verdict, Vec<Sketches>)> {
         if !self.seen_alone {
-            history.check_selection(sketches, used, self.own_selection.as_ref()).map_err(refuse)?;
+            let own = self.find_own_selection();
+            history.check_selection(sketches, used, own.as_ref()).map_err(refuse)?;
         }
         let earlier = history.load_sketches(&self.store).await?;
-        let verdict = history.judge(&earlier, sketches, used, self.seen_alone);
+        let restored_ms = self.guard.map_or(0, |guard| guard.restored_ms);
+        let verdict = history.judge(&earlier, sketches, used, self.seen_alone, restored_ms);
         if verdict == Verdict::Small && self.guard.is_some_and(|guard| !guard.marks_small_changes) {
             let why = "the table has a small change, which the others could work out from two results, and an authority is \
                        too old to hide this among the changes of others. Give the earlier file, wait until 300 rows with a \

@@ -554,46 +554,31 @@ impl CsvTrainer {
     /// parties would see it if this one left because of a row.
     fn read(&self, schema: &Schema, has_noise: bool) -> Result<Table, LearnError> {
         let names: Vec<&str> = schema.column_names().map(String::as_str).collect();
-        let names = find_names(&self.origin, &self.options, &self.own, &names);
-        let mut options = self.options.clone().using(names.iter().map(String::as_str), &self.own);
+        let mut options = self.options.clone().using(names.iter().copied(), &self.own);
         options.rowless = true;
         let options = options.deferring();
-        let by_row = |reading| options.clone().expecting(reading, names.iter().map(String::as_str));
+        let read = |reading| self.origin.read(&expect_header(&self.origin, &options, reading)?);
         if has_noise {
-            return self.origin.read(&by_row(Reading::ByCell));
+            return read(Reading::ByCell);
         }
         self.origin.read(&options).or_else(|refused| {
-            let table = self.origin.read(&by_row(Reading::ByRow)).ok();
-            let has_names =
-                |table: &Table| names.iter().all(|name| table.source_position(name).is_ok());
-            table.filter(has_names).ok_or(refused)
+            let has_names = |table: &Table| {
+                let own = self.own.for_table(table);
+                names.iter().all(|name| table.source_position(&own.supplied_name(name)).is_ok())
+            };
+            read(Reading::ByRow).ok().filter(has_names).ok_or(refused)
         })
     }
 }
 
-/// Returns the names that the job's `columns` have in the table. Reads only the header.
-pub(crate) fn find_names(
+/// Returns `options` that read the rows below [the header](TableOrigin::find_header).
+pub(crate) fn expect_header(
     origin: &TableOrigin,
     options: &ReadOptions,
-    own: &OwnColumns,
-    columns: &[&str],
-) -> Vec<String> {
-    let names_by = |rules: &OwnColumns| -> Vec<String> {
-        columns.iter().map(|column| rules.supplied_name(column)).collect()
-    };
-    if own.rename.is_empty() {
-        return names_by(own);
-    }
-    // The expected names locate the header, and an older file may still have the job's names.
-    let found = [own, &OwnColumns::default()].into_iter().find_map(|guess| {
-        let expected = names_by(guess);
-        let options =
-            options.clone().expecting(Reading::ByCell, expected.iter().map(String::as_str));
-        let header = origin.columns(&options).ok()?;
-        let names = names_by(&own.for_table(&header));
-        names.iter().all(|name| header.source_position(name).is_ok()).then_some(names)
-    });
-    found.unwrap_or_else(|| names_by(own))
+    reading: Reading,
+) -> Result<ReadOptions, LearnError> {
+    let names = origin.find_header(options)?;
+    Ok(options.clone().expecting(reading, names.iter().map(String::as_str)))
 }
 
 /// What the owner of a table should declare before a job with noise.
@@ -641,6 +626,7 @@ pub fn refuse_lost(losses: &[UnusableValues], most: f64) -> anyhow::Result<()> {
 impl LocalTraining for CsvTrainer {
     fn remember(&mut self, memory: TableMemory) {
         if self.memory.as_ref().is_none_or(|known| known.job != memory.job) {
+            memory.reading.apply(&mut self.options, &mut self.own);
             self.memory = Some(memory);
             self.forget();
         }

@@ -93,7 +93,7 @@ impl JoinedJob<'_> {
             }
             // The attempt is over, so the party asks to be invited to the next one.
             CallReply::Refused => {
-                self.party.ask_in(&self.hash, &self.manifest).await?;
+                self.party.ask_in(&self.admitted).await?;
                 Ok(Err(false))
             }
         }

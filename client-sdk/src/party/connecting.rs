@@ -1,28 +1,39 @@
 //! Implements how a party opens its store, pins the services and enrols.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, RwLock};
 
-use quorate_protocols::job::AcceptancePolicy;
-use quorate_protocols::wire::Name;
-use quorate_runtime::internal::{close_limits, open_accountant};
+use quorate_runtime::internal::open_accountant;
 
 use super::config::PartyConfig;
 use super::error::PartyError;
 use super::event::PartyEvent;
 use super::log_throttle::LogThrottle;
+use super::owner_rules::OwnerRules;
 use super::running_jobs::RunningJobs;
-use super::sealing_policy::SealingPolicy;
-use super::state::{Compiled, DEFAULT_DATA_SET, Party, PartyCore, PartyCosigner};
+use super::state::{Compiled, Party, PartyCore, PartyCosigner};
 use super::tag_keys::TagKeys;
 use super::trusted::{Trusted, TrustedAuthorities};
+use crate::accountant::Accountant;
 use crate::address::service_address;
 use crate::api::ServiceAnswer;
 use crate::clock::now_ms;
+use crate::decision::Decision;
 use crate::keys::PinnedAuthority;
 use crate::store::StoreOptions;
 use crate::transport::Transport;
 use crate::{joining, keys};
+
+/// Everything with which a party connects, whatever the entrance.
+#[allow(missing_debug_implementations, reason = "the options hold the store's key")]
+pub struct PartySettings {
+    /// The party, its services and its store's folder. `rules` replaces the rules in it.
+    pub services: PartyConfig,
+    /// The key and the rollback guard of the store.
+    pub store: StoreOptions,
+    /// The owner's flags. The store adds its decision.
+    pub rules: OwnerRules,
+}
 
 impl Party {
     /// Opens the store, loads or makes keys, pins the services, and enrols at every authority.
@@ -41,26 +52,32 @@ impl Party {
     /// # Errors
     /// As [`Party::connect`].
     pub async fn connect_with(config: PartyConfig, how: &StoreOptions) -> Result<Self, PartyError> {
-        Self::start_connecting(config, how).await
+        let rules = OwnerRules::of(&config);
+        PartySettings { services: config, store: how.clone(), rules }.connect().await
+    }
+}
+
+impl PartySettings {
+    /// Implements [`Party::connect_with`].
+    ///
+    /// # Errors
+    /// As [`Party::connect`].
+    #[must_use]
+    pub fn connect(self) -> Compiled<'static, Party> {
+        Box::pin(self.open_and_enrol())
     }
 
-    fn start_connecting(config: PartyConfig, how: &StoreOptions) -> Compiled<'_, Self> {
-        Box::pin(Self::open_and_enrol(config, how))
-    }
-
-    async fn open_and_enrol(config: PartyConfig, how: &StoreOptions) -> Result<Self, PartyError> {
+    async fn open_and_enrol(self) -> Result<Party, PartyError> {
+        let Self { services: config, store: how, rules } = self;
         if config.authorities.is_empty() {
             return Err(PartyError::Config("name at least one authority".to_owned()));
         }
-        if config.max_epsilon.is_some_and(|epsilon| !(epsilon.is_finite() && epsilon >= 0.0)) {
+        if rules.max_epsilon.is_some_and(|epsilon| !(epsilon.is_finite() && epsilon >= 0.0)) {
             return Err(PartyError::Config(
                 "max_epsilon must be a number of at least 0".to_owned(),
             ));
         }
-        let data_set = match config.data_set {
-            Some(name) => name,
-            None => Name::new(DEFAULT_DATA_SET)?,
-        };
+        let data_set = rules.data_set()?;
         if config.noise_seed.is_some() {
             tracing::warn!(
                 "the noise comes from a given seed, so it hides nothing from anyone who knows the seed"
@@ -76,15 +93,17 @@ impl Party {
         let aggregator_url = address(&config.aggregator)?;
         let urls =
             config.authorities.iter().map(|url| address(url)).collect::<Result<Vec<_>, _>>()?;
-        let store = joining::open(&config.store, how).await?;
+        let store = joining::open(&config.store, &how).await?;
+        let rules = rules.under(Decision::load(&store).await?)?;
+        if rules.decision().is_some() && (config.noise_seed.is_some() || config.replayable) {
+            let why = "the store's decision forbids the insecure flags; remove them";
+            return Err(PartyError::Config(why.to_owned()));
+        }
         let events = Arc::new(LogThrottle::new(config.events));
         let throttle = Arc::clone(&events);
         let http = Transport::new(config.patience)?
             .telling(move |error| throttle.say(&PartyEvent::Waiting { why: error.to_string() }));
         keys::pin_party(&store, &config.name).await?;
-        if store.was_rolled_back().await? {
-            close_limits(&store).await?;
-        }
         store.seal_inputs().await?;
         joining::trust(&store, &http).await?;
         let ServiceAnswer { info: aggregator, accepts } =
@@ -117,9 +136,14 @@ impl Party {
         }
         let (keys, _) = keys::enrol(&store, &http, &config.name, &authorities).await?;
         let certificates = keys::all_certificates(&store).await?;
-        let policy = AcceptancePolicy::with_limit(config.minima, config.max_epsilon);
-        let (limit, account) = (config.max_epsilon, Some(data_set.clone()));
-        let ledgers = open_accountant(&store, limit, account, policy.require_noise).await?;
+        let (policy, account) = (rules.to_policy(), Some(data_set.clone()));
+        let ledgers = match rules.decision() {
+            // The gate gives each job its budgets, so any other charge fails.
+            Some(_) => Accountant::new(Some(0.0), account),
+            None => {
+                open_accountant(&store, rules.max_epsilon, account, policy.require_noise).await?
+            }
+        };
         let trusted = Trusted::new(authorities, certificates, policy.clone())?;
         let inner = PartyCore {
             store,
@@ -131,7 +155,7 @@ impl Party {
             aggregator_url,
             aggregator: aggregator.verify.into(),
             authorities: TrustedAuthorities::new(policy, trusted),
-            allow_repeated_plaintexts: config.allow_repeated_plaintexts,
+            rules: RwLock::new(Arc::new(rules)),
             ledgers: Arc::new(ledgers),
             data_set,
             counting: tokio::sync::Mutex::default(),
@@ -141,8 +165,6 @@ impl Party {
             replayable: config.replayable,
             events,
             extends: AtomicBool::new(true),
-            seen_alone: AtomicBool::new(false),
-            sealing: SealingPolicy::default(),
             tag_keys: TagKeys::default(),
             cosigner: PartyCosigner::default(),
             running: RunningJobs::default(),
@@ -154,6 +176,6 @@ impl Party {
         }
         inner.report(&PartyEvent::Connected { party: inner.name.clone(), epoch: inner.keys.epoch });
         inner.erase_ended_jobs().await;
-        Ok(Self { inner: Arc::new(inner) })
+        Ok(Party { inner: Arc::new(inner) })
     }
 }

@@ -109,6 +109,7 @@ impl Contributor {
         if !job.machine.requests().iter().any(waits) {
             return self.held.take_recomputed(job, round, plaintext.bytes).await;
         }
+        job.check_trainer().await?;
         if job.can_recompute() {
             let plaintext = self.held.hold(plaintext.bytes);
             let event = RoundPartyEvent::Trained { round, plaintext };
@@ -363,7 +364,7 @@ impl Contributor {
             // Too late, or not wanted: the next attempt or result will tell.
             CallReply::Refused => {
                 job.party.ask_accepted().await?;
-                job.party.ask_in(&job.hash, &job.manifest).await?;
+                job.party.ask_in(&job.admitted).await?;
                 return Ok(false);
             }
         };

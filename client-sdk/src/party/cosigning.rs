@@ -10,7 +10,6 @@
 //! reveals nothing further about the party's data.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -213,7 +212,7 @@ impl JobCosigner<'_> {
                 has_waited = true;
                 continue;
             }
-            let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
+            let is_required = self.party.rules().require_cosigned;
             if !is_required || self.misses <= before || self.next_round == 0 {
                 return Ok(());
             }
@@ -223,7 +222,7 @@ impl JobCosigner<'_> {
 
     /// Runs one exchange. Fails only if a log is forked, or if the owner requires what is missing.
     async fn exchange(&mut self, is_last: bool) -> Result<(), PartyError> {
-        let is_required = self.party.cosigner.is_required.load(Ordering::Relaxed);
+        let is_required = self.party.rules().require_cosigned;
         // The other parties may not have cosigned the end of the job yet.
         let wants_quorum = is_required && !is_last;
         let patience =

@@ -10,7 +10,7 @@ use crate::learn::data::UnusableValues;
 use crate::payments::bank::AccountBook;
 use crate::table::{OwnColumns, ReadOptions, Reading, TableOrigin, VectorFile};
 use crate::table_memory::{ChangedRows, TableMemory};
-use crate::trainer::{CsvTrainer, LocalTraining as _, OTHERWISE, find_names, refuse_lost};
+use crate::trainer::{CsvTrainer, LocalTraining as _, OTHERWISE, expect_header, refuse_lost};
 use crate::vertical::block::losses;
 use crate::vertical::identify::lost_zeros;
 use crate::vertical::rows::OwnRows;
@@ -26,6 +26,8 @@ use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, Schema, TargetKind, VerticalSpec, Workload,
 };
 
+use super::admission::admit;
+use super::admission::table::TableCheck;
 use super::finding::TableFinding;
 use super::{NetworkTask, Party, PartyError, PartyEvent, PaymentsPart};
 
@@ -94,8 +96,9 @@ impl Party {
     /// # Errors
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
     pub async fn bring(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
-        let manifest = self.manifest(job).await?;
-        let data = self.enter_and_read(job, &manifest, source).await;
+        // A party does not leave a job that is not meant for it.
+        self.manifest(job).await?;
+        let data = self.enter_and_read(job, source).await;
         let parting = |error: &anyhow::Error| match error.downcast_ref::<PartyError>() {
             Some(error) => error.parting(),
             None if error.is::<NoColumn>() || error.is::<ChangedRows>() => None,
@@ -118,54 +121,21 @@ impl Party {
         manifest: &Manifest,
         source: DataSource,
     ) -> anyhow::Result<Vec<PartyEvent>> {
-        Ok(self.inspect(manifest, source).await?.iter().map(TableFinding::to_event).collect())
+        let (_, findings) =
+            TableCheck::of_columns(&self.inner, manifest, source).await?.read_rows().await?;
+        Ok(findings.iter().map(TableFinding::to_event).collect())
     }
 
-    /// Implements [`Party::preview`].
-    pub(super) async fn inspect(
-        &self,
-        manifest: &Manifest,
-        source: DataSource,
-    ) -> anyhow::Result<Vec<TableFinding>> {
-        self.inner.sealing.check_vectors(manifest, &source).await?;
-        source.clone().has_columns(self.name(), manifest).await?;
-        self.check_scaling(manifest, &source).await?;
-        self.check_roles(manifest, &source).await?;
-        Ok(self.read_within_budget(manifest, source).await?.1)
-    }
-
-    async fn enter_and_read(
-        &self,
-        job: Hash,
-        manifest: &Manifest,
-        source: DataSource,
-    ) -> anyhow::Result<PartyData> {
-        self.inner.sealing.check_vectors(manifest, &source).await?;
-        source.clone().has_columns(self.name(), manifest).await?;
+    async fn enter_and_read(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
+        let job = admit(&self.inner, job.into(), None).await?;
+        let table = TableCheck::of_columns(&self.inner, job.manifest(), source).await?;
         // Nobody can tell from the time how much there is to read.
-        if !reads_first(manifest) {
-            self.enter(job).await?;
+        if !reads_first(job.manifest()) {
+            self.inner.enter(&job).await?;
         }
-        self.check_scaling(manifest, &source).await?;
-        self.check_roles(manifest, &source).await?;
-        let (data, findings) = self.read_within_budget(manifest, source).await?;
+        let (data, findings) = table.read_rows().await?;
         findings.iter().for_each(|finding| self.report(&finding.to_event()));
         Ok(data)
-    }
-
-    /// Reads the table, and checks the budgets of the months that only its rows show.
-    async fn read_within_budget(
-        &self,
-        manifest: &Manifest,
-        source: DataSource,
-    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
-        let memory = self.inner.memory(manifest).await?;
-        let is_new = memory.as_ref().is_some_and(|memory| !memory.is_resumed);
-        let read = source.read_with(self.name(), manifest, memory).await?;
-        if is_new {
-            self.inner.check_budget(manifest).await?;
-        }
-        Ok(read)
     }
 }
 
@@ -202,15 +172,22 @@ impl DataSource {
             Workload::Vertical(spec) => hides_labels(spec, name),
             _ => manifest.privacy.noise().is_some(),
         };
-        let mut options = self.options.clone();
+        let (mut options, mut names) = (self.options.clone(), names);
         if has_noise {
-            // As the rows are read later: no row decides which line has the names.
-            let names: Vec<&str> = names.iter().map(|name| name.as_str()).collect();
-            let names = find_names(&self.origin, &self.options, &self.own, &names);
-            options = options.expecting(Reading::ByCell, names.iter().map(String::as_str));
+            // As the rows are read later.
+            options = expect_header(&self.origin, &options, Reading::ByCell)?;
         }
         let mut columns = self.origin.columns(&options)?;
+        if let Some(months) = options.months() {
+            columns.position(months.column()).map_err(|error| {
+                NoColumn(format!(
+                    "{error}. `quorate party decide --date` names the column of dates"
+                ))
+            })?;
+        }
         columns.adapt(&self.own.for_table(&columns))?;
+        let customer = options.customer().map(str::to_owned);
+        names.extend(customer.as_ref().filter(|_| workload.has_private_trees()));
         for name in names {
             columns.source_position(name).map_err(|error| {
                 NoColumn(format!("{error}. If yours has another name, add to your schema file: rename.NAME = {name:?}"))
@@ -234,7 +211,7 @@ impl DataSource {
         Ok((data, findings.iter().map(TableFinding::to_event).collect()))
     }
 
-    async fn read_with(
+    pub(super) async fn read_with(
         self,
         name: &Name,
         manifest: &Manifest,
@@ -285,9 +262,9 @@ impl DataSource {
     /// these units.
     ///
     /// # Security
-    /// With label noise, one label must not change how any other cell is read. So the job's column
-    /// names determine the header, the separator and the sheet, and the target is isolated before
-    /// the first row is parsed.
+    /// With label noise, one label must not change how any other cell is read. So the header
+    /// determines the separator and the sheet, and the target is isolated before the first row is
+    /// parsed.
     fn read_vertical(
         &self,
         spec: &VerticalSpec,
@@ -298,9 +275,7 @@ impl DataSource {
         let mut options = options.using(vertical_names(spec, name).map(String::as_str), &self.own);
         options.rowless = true;
         if hides_labels(spec, name) {
-            let names: Vec<&str> = vertical_names(spec, name).map(String::as_str).collect();
-            let names = find_names(&self.origin, &self.options, &self.own, &names);
-            options = options.expecting(Reading::ByRow, names.iter().map(String::as_str));
+            options = expect_header(&self.origin, &options, Reading::ByRow)?;
             let renames = if self.own.rename.is_empty() {
                 OwnColumns::default()
             } else {

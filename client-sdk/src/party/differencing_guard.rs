@@ -137,7 +137,7 @@ impl JoinedJob<'_> {
             if *job == self.id || note.parties == counted.parties || replaced.contains(job) {
                 continue;
             }
-            if self.party.allow_repeated_plaintexts {
+            if self.party.rules().allow_reuse {
                 counted.instead.push(job.clone());
                 continue;
             }

@@ -3,56 +3,23 @@
 use std::collections::BTreeMap;
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
-use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
-use quorate_protocols::workload::{Purpose, Workload};
+use quorate_protocols::workload::Purpose;
 
 use super::reuse_guard::PLAINTEXT;
 use super::state::AGGREGATOR;
 use super::training::plaintext;
-use super::{
-    Party, PartyCore, PartyError, PartyEvent, check_package, load_package, records, vertical,
-};
+use super::{Party, PartyError, PartyEvent, check_package, load_package, records, vertical};
 use crate::api::{
     Hex32, JobStatus, MAX_JSON_BYTES, MAX_OFFERS, Offer, Offered, PackagesRequest, from_json,
 };
 use crate::clock::os_rng;
-use crate::learn::identifiers::refuse_identifiers;
 use crate::store::StoreError;
 use crate::trainer::{LocalTraining, VectorTrainer};
 use crate::transport::{Ask, CallError};
-
-impl PartyCore {
-    /// Rejects a job that names people or accounts, or that shows this party's rows to the only other one, unless this party has
-    /// joined it already.
-    pub(super) async fn check_values(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        if self.store.has_machine(&manifest.hash().to_string()).await? {
-            return Ok(());
-        }
-        refuse_identifiers(&manifest.workload)?;
-        self.sealing.check_new(manifest)?;
-        self.check_starting_model(manifest).await?;
-        vertical::trees::check_lone_scores(self, manifest)?;
-        self.check_budget(manifest).await?;
-        self.check_seen_alone(manifest)
-    }
-
-    /// Rejects a job with `format = 2` unless all its rounds fit the budget, so that none is spent on a job that cannot finish.
-    pub(super) async fn check_budget(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        let rounds = manifest.workload.rounds();
-        let charge = manifest
-            .charge(0)
-            .filter(|charge| BudgetLimit::of(&charge.noise) == BudgetLimit::SetByOwner);
-        let Some(mut charge) = charge.filter(|_| rounds > 0) else { return Ok(()) };
-        // One round with this noise costs as much as all rounds.
-        charge.noise.multiplier /= f64::from(rounds).sqrt();
-        Ok(self.ledgers.check(&self.store, &charge).await?)
-    }
-}
 
 impl Party {
     /// This party's name.
@@ -111,38 +78,6 @@ impl Party {
         Ok(manifests)
     }
 
-    /// Whether this party may take part in a job: it is above its minimums and, where it names its
-    /// parties, names this one.
-    ///
-    /// # Errors
-    /// [`Code::BelowMinima`], [`Code::UnknownParty`].
-    pub fn accepts(&self, manifest: &Manifest) -> Result<(), Rejection> {
-        let name = &self.inner.name;
-        let named = match &manifest.workload {
-            Workload::Payments(spec) => spec.names(name),
-            Workload::Vertical(spec) => spec.block(name).is_some(),
-            _ => true,
-        };
-        if !named {
-            let why =
-                format!("the job names its parties, and {name} is not among them; check --name");
-            return Err(Rejection::new(Code::UnknownParty, why));
-        }
-        self.inner.sealing.check(manifest)?;
-        self.inner.tag_keys.check(manifest)?;
-        self.inner.trusted().minima.check(manifest)
-    }
-
-    /// Whether this party may join a job: it [accepts](Party::accepts) the job, and the job's schema names neither people nor
-    /// accounts. A job that the party has joined before continues whatever its schema names.
-    ///
-    /// # Errors
-    /// Those of [`Party::accepts`] and [`refuse_identifiers`]; failures of the store.
-    pub async fn may_join(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        self.accepts(manifest)?;
-        self.inner.check_values(manifest).await
-    }
-
     /// Where a job stands.
     ///
     /// # Errors
@@ -189,7 +124,7 @@ impl Party {
     ) -> Result<Option<Hex32>, PartyError> {
         let sums = manifest.workload.purpose(round) == Some(Purpose::Sum);
         // Weaker noise hides no vector that is given twice.
-        if !sums || manifest.hides_records() || self.inner.allow_repeated_plaintexts {
+        if !sums || manifest.hides_records() || self.inner.rules().allow_reuse {
             return Ok(None);
         }
         let model = ModelState::of_job(manifest);

@@ -12,6 +12,7 @@ use quorate_protocols::round::messages::BlobRef;
 use quorate_protocols::round::party::{PartyJob, RoundPartyEvent};
 use quorate_protocols::stored::Record;
 
+use super::admission::AdmittedJob;
 use super::calls::CallReply;
 use super::records::{BULK, GARBAGE, RESULT, sum_space};
 use super::{PartyCore, PartyError};
@@ -25,6 +26,7 @@ use crate::table_memory::GivenTable;
 
 pub(super) struct JoinedJob<'a> {
     pub(super) party: &'a PartyCore,
+    pub(super) admitted: AdmittedJob,
     pub(super) hash: Hex32,
     /// The hash as the store names it.
     pub(super) id: String,
@@ -46,9 +48,10 @@ pub(super) struct JoinedJob<'a> {
 impl<'a> JoinedJob<'a> {
     pub(super) async fn new(
         party: &'a PartyCore,
-        hash: Hex32,
+        admitted: AdmittedJob,
         mut machine: Host<PartyJob>,
     ) -> Result<Self, PartyError> {
+        let hash = admitted.id();
         let (id, key) = (hash.to_string(), Record::result_key(0));
         // The salt of model hashes follows from the first result.
         if let Some(value) = party.store.job_record(&id, RESULT, &key).await? {
@@ -57,7 +60,8 @@ impl<'a> JoinedJob<'a> {
         Ok(Self {
             party,
             hash,
-            manifest: Arc::new(machine.manifest().clone()),
+            manifest: Arc::clone(admitted.manifest()),
+            admitted,
             key: machine.job_key().map(|key| key_mark(&key.keying().transcript())),
             tag_key: None,
             may_lack_tags: AtomicBool::new(false),

@@ -29,13 +29,15 @@
 //! key to the end of the job.
 //!
 //! A party keeps account of the privacy budget of its data in its store, whatever the jobs say
-//! about theirs: see [`PartyConfig::max_epsilon`].
+//! about theirs: see [`PartyConfig::max_epsilon`]. A decision that `quorate party decide` has stored
+//! binds every party that opens the store.
 
+mod admission;
 mod authorities;
 mod bound;
 mod calls;
 mod config;
-mod connecting;
+pub(crate) mod connecting;
 mod contribute;
 mod cosigning;
 pub(crate) mod data;
@@ -47,11 +49,13 @@ mod event;
 pub(crate) mod finding;
 mod holder;
 mod job;
+pub(crate) mod job_end;
 mod leaving;
 mod log_records;
 mod log_throttle;
 mod outcome;
 pub(crate) mod own_checks;
+pub(crate) mod owner_rules;
 mod package;
 mod payments;
 mod recomputing;
@@ -61,7 +65,6 @@ mod rounds;
 mod run;
 mod running_jobs;
 mod sealing;
-mod sealing_policy;
 mod state;
 mod sums;
 mod tables;
@@ -87,8 +90,6 @@ pub use vertical::VerticalFinished;
 pub use vertical::trees::VerticalTreesFinished;
 pub use waiting::ThrottledMessage;
 
-use std::sync::atomic::Ordering;
-
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{Outcome, RosterEntry};
 use quorate_protocols::model::ModelState;
@@ -104,19 +105,11 @@ use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::trainer::{LocalTraining, VectorTrainer};
 use crate::transport::{Ask, CallError};
-use package::{check_package, fetch_package, load_package};
+use package::{check_package, load_package};
 use run::JobRun;
 use state::{Compiled, PartyCore, off_thread};
 
 impl Party {
-    /// Says whether the owner agrees that others may learn this party's own figures, down to single
-    /// rows: as one of two parties behind exact counts, as the only new party, or as the only one
-    /// whose table has changed. Without agreement, which is the default, this party takes no part
-    /// in such sums.
-    pub fn set_seen_alone(&self, agreed: bool) {
-        self.inner.seen_alone.store(agreed, Ordering::Relaxed);
-    }
-
     /// Tells every authority the owner's decision about sums without this party. Those who have
     /// both results could subtract them and learn the figures that this party gave earlier. Without
     /// agreement such sums are not opened.
@@ -126,15 +119,6 @@ impl Party {
     pub async fn decide_seen_alone(&self, agreed: bool) -> Result<(), PartyError> {
         self.set_seen_alone(agreed);
         self.inner.send_consent(agreed).await
-    }
-
-    /// Sets whether this party leaves a job with [`Code::LogUnseen`] if a quorum of the parties
-    /// does not cosign the services' logs.
-    ///
-    /// By default the party only warns about a missing proof. It always leaves with
-    /// [`Code::LogForked`] if a log contradicts itself.
-    pub fn require_cosigned(&self, is_required: bool) {
-        self.inner.cosigner.is_required.store(is_required, Ordering::Relaxed);
     }
 
     /// This party's public keys.
@@ -216,15 +200,7 @@ impl Party {
     /// # Errors
     /// As [`Party::join`].
     pub async fn enter(&self, job: Hash) -> Result<(), PartyError> {
-        let (inner, job) = (&self.inner, Hex32::from(job));
-        let package = fetch_package(inner, &job).await?;
-        inner.trusted().minima.check(&package.manifest)?;
-        package.verify()?;
-        // The job would wait for a party that enters, and then proves to be behind.
-        if !inner.has_finished(&job.to_string()).await? {
-            inner.leave_positions().await?;
-        }
-        inner.ask_in(&job, &package.manifest).await
+        self.inner.enter(&admission::admit(&self.inner, job.into(), None).await?).await
     }
 
     /// Takes part in a job until it ends, joining it first where that is still to do.

@@ -1,16 +1,13 @@
 //! What a party checks of its own table before and after a job.
 
-use std::mem::discriminant;
-use std::path::Path;
-
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{LabelCheck, find_scaling_fault};
+use quorate_models::internal::LabelCheck;
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::workload::{ColumnRole, Schema};
 
+use super::admission::table::TableCheck;
 use super::finding::TableFinding;
-use super::records::MACHINE;
+use super::owner_rules::OwnerRules;
 use super::{
     DataSource, Party, PartyError, PaymentsFinished, VerticalFinished, VerticalTreesFinished,
     off_thread, payments,
@@ -18,7 +15,7 @@ use super::{
 use crate::api::Hex32;
 use crate::learn::LearnError;
 use crate::table::{Reading, Table};
-use crate::trainer::{CsvTrainer, find_names};
+use crate::trainer::{CsvTrainer, expect_header};
 
 /// Reads a party's table with the job's names, texts and units. `columns` locate the header of a table with unreadable rows.
 ///
@@ -32,25 +29,49 @@ pub fn read_table<'a>(
     let columns: Vec<&str> = columns.into_iter().collect();
     let mut options = source.options.clone().using(columns.iter().copied(), own);
     options.rowless = true;
-    let mut table = origin.read(&options).or_else(|_| {
-        let names = find_names(origin, &options, own, &columns);
-        origin.read(&options.clone().expecting(Reading::ByRow, names.iter().map(String::as_str)))
-    })?;
+    let mut table = origin
+        .read(&options)
+        .or_else(|_| origin.read(&expect_header(origin, &options, Reading::ByRow)?))?;
     table.adapt(&own.for_table(&table))?;
     Ok(table)
 }
 
-/// Returns why the party must join no job, if nearly all of its labels are positive, or many are unknown, by its own `schema` file.
+/// Why a party joins no job with its table.
+pub struct TableFault {
+    /// The name of the cause, for programs.
+    pub cause: &'static str,
+    /// What is wrong, and the remedy.
+    pub text: String,
+}
+
+/// Returns why the party must join no job, by its owner's `rules` alone: over a tenth of the rows are
+/// of other months, nearly all labels are positive, or many are unknown.
 ///
 /// # Errors
-/// When the schema file cannot be read. A job reports a table that cannot be read.
-pub async fn find_reversed_labels(
-    source: DataSource,
-    schema: &Path,
-) -> anyhow::Result<Option<String>> {
-    let Some(check) = LabelCheck::read(schema)? else { return Ok(None) };
-    let find = move || check.find_fault(&read_table(&source, [check.target()]).ok()?);
-    Ok(off_thread(find).await?)
+/// When the rules contradict the decision. A job reports a table that cannot be read.
+pub async fn find_table_fault(
+    mut source: DataSource,
+    rules: &OwnerRules,
+) -> Result<Option<TableFault>, PartyError> {
+    let (reading, labels) =
+        (rules.to_reading()?, rules.own_schema().and_then(|own| LabelCheck::of(own)));
+    if labels.is_none() && reading.months.is_none() {
+        return Ok(None);
+    }
+    reading.apply(&mut source.options, &mut source.own);
+    off_thread(move || {
+        let table = read_table(&source, labels.iter().map(LabelCheck::target)).ok()?;
+        let others = table.count_other_months().filter(|(others, _)| 9 * others > table.rows());
+        if let Some((_, note)) = others {
+            let text = format!(
+                "{note}. Nothing was sent. Export only those months, name the last one as the data \
+                 set, or change the window with `quorate party decide --window`"
+            );
+            return Some(TableFault { cause: "other-months", text });
+        }
+        Some(TableFault { cause: "reversed-labels", text: labels?.find_fault(&table)? })
+    })
+    .await
 }
 
 /// Implements [`Party::preview`].
@@ -62,7 +83,19 @@ pub async fn inspect_table(
     manifest: &Manifest,
     source: DataSource,
 ) -> anyhow::Result<Vec<TableFinding>> {
-    party.inspect(manifest, source).await
+    Ok(TableCheck::of_columns(&party.inner, manifest, source).await?.read_rows().await?.1)
+}
+
+/// Checks that the table has a job's columns and may serve it. Reads no row, and sends nothing.
+///
+/// # Errors
+/// As [`Party::bring`].
+pub async fn check_columns(
+    party: &Party,
+    manifest: &Manifest,
+    source: DataSource,
+) -> anyhow::Result<()> {
+    TableCheck::of_columns(&party.inner, manifest, source).await.map(drop)
 }
 
 /// Tells the other parties not to wait for this one. A job that it has begun waits, because its owner can correct the file.
@@ -75,8 +108,7 @@ pub async fn decline_job(party: &Party, job: Hex32) {
 }
 
 /// Returns why none of the rows that `trainer` has read counts in its job.
-#[must_use]
-pub fn describe_lost_rows(trainer: &CsvTrainer) -> Option<String> {
+pub(super) fn describe_lost_rows(trainer: &CsvTrainer) -> Option<String> {
     let none = "no row of this party counts in it, because its table has no row with a label of the job; correct the table";
     trainer.lost().or_else(|| trainer.has_no_rows().then_some(none)).map(str::to_owned)
 }
@@ -84,7 +116,9 @@ pub fn describe_lost_rows(trainer: &CsvTrainer) -> Option<String> {
 /// Returns a function that adds a column that `trainer` cannot read to a refusal of the differencing guard.
 ///
 /// A faulty export looks like a changed table, and the owner should correct it instead of consenting.
-pub fn blame_unread_column(trainer: &CsvTrainer) -> impl FnOnce(PartyError) -> PartyError + use<> {
+pub(super) fn blame_unread_column(
+    trainer: &CsvTrainer,
+) -> impl FnOnce(PartyError) -> PartyError + use<> {
     let unread = trainer.unread_column().map(str::to_owned);
     move |mut error| {
         if let (PartyError::Refused(why), Some(fault)) = (&mut error, unread)
@@ -96,7 +130,7 @@ pub fn blame_unread_column(trainer: &CsvTrainer) -> impl FnOnce(PartyError) -> P
     }
 }
 
-/// Checks that a job that is done rests on this party's data. `lost` comes from [`describe_lost_rows`].
+/// Checks that a job that is done rests on this party's data. `lost` says why none of its rows counts.
 ///
 /// # Errors
 /// [`PartyError::Refused`] with [`Code::DataUnfit`] if no row counts, or [`Code::PartyLeft`] if no sum includes this party.
@@ -122,7 +156,7 @@ pub async fn check_counted(
 ///
 /// # Errors
 /// [`PartyError::Refused`] with [`Code::PartyLeft`].
-pub fn check_scored(finished: &VerticalTreesFinished) -> Result<(), PartyError> {
+pub(super) fn check_scored(finished: &VerticalTreesFinished) -> Result<(), PartyError> {
     check_presence(finished.is_scored, "scores")
 }
 
@@ -130,7 +164,7 @@ pub fn check_scored(finished: &VerticalTreesFinished) -> Result<(), PartyError> 
 ///
 /// # Errors
 /// [`PartyError::Refused`] with [`Code::PartyLeft`].
-pub fn check_trained(finished: &VerticalFinished) -> Result<(), PartyError> {
+pub(super) fn check_trained(finished: &VerticalFinished) -> Result<(), PartyError> {
     check_presence(finished.outcome != Outcome::Done || finished.batches > 0, "columns")
 }
 
@@ -138,7 +172,7 @@ pub fn check_trained(finished: &VerticalFinished) -> Result<(), PartyError> {
 ///
 /// # Errors
 /// [`PartyError::Refused`] with [`Code::PartyLeft`].
-pub async fn check_answered(
+pub(super) async fn check_answered(
     party: &Party,
     job: Hex32,
     finished: &PaymentsFinished,
@@ -154,117 +188,4 @@ fn check_presence(was_present: bool, data: &str) -> Result<(), PartyError> {
         "the job is done, but without this party's {data}, because it was away; train again"
     );
     if was_present { Ok(()) } else { Err(Rejection::new(Code::PartyLeft, why).into()) }
-}
-
-fn opens_sums(job: &Manifest) -> bool {
-    job.privacy.noise().is_none() && !job.is_sealed()
-}
-
-async fn lacks_column(source: &DataSource, name: &str) -> Result<bool, PartyError> {
-    let (source, name) = (source.clone(), name.to_owned());
-    let look = move || {
-        let mut columns = source.origin.columns(&source.options)?;
-        columns.adapt(&source.own.for_table(&columns))?;
-        Ok::<_, LearnError>(columns.source_position(&name).is_err())
-    };
-    off_thread(look).await?.map_err(|error| PartyError::Training(error.into()))
-}
-
-impl Party {
-    /// Rejects a job that opens sums, if its weight or date column fits neither the owner's schema file nor earlier jobs.
-    ///
-    /// # Security
-    /// Two jobs with close bounds of the weight, or with similar date columns, would differ in one row. In an evaluation, a party
-    /// without the weight counts each row once, so a column that only one party has would single out its whole table.
-    pub(super) async fn check_roles(
-        &self,
-        manifest: &Manifest,
-        source: &DataSource,
-    ) -> Result<(), PartyError> {
-        let (party, is_evaluation) = (&self.inner, manifest.workload.fills_gaps());
-        let schema = manifest.workload.schema().filter(|_| is_evaluation || opens_sums(manifest));
-        let Some(schema) = schema.filter(|_| !party.is_seen_alone()) else { return Ok(()) };
-        for own @ (name, role) in schema.roles().filter(|(_, role)| role.has_values()) {
-            let is_weight = matches!(role, ColumnRole::Weight(_));
-            let is_declared =
-                party.sealing.ask_schema(|file| Some(file.declares_role(schema, own)));
-            if is_declared == Some(true)
-                || is_evaluation && (!is_weight || lacks_column(source, name).await?)
-            {
-                continue;
-            }
-            let (has_trained, has_other) = self.compare_earlier_roles(own).await?;
-            let fits = match is_weight {
-                true => is_declared.is_none() && (has_trained || !is_evaluation),
-                false => party.sealing.ask_schema(|file| file.find_aimed_role(schema)).is_none(),
-            };
-            if fits && !has_other {
-                continue;
-            }
-            let (does, remedy) = match is_weight {
-                true => (
-                    "weighs",
-                    format!(
-                        "`quorate schema infer --weight {name}`, with at most the job's bounds"
-                    ),
-                ),
-                false => (
-                    "holds out",
-                    format!(
-                        "add `{{ name = {name:?}, kind.role = \"validation-date\" }}` to its columns"
-                    ),
-                ),
-            };
-            let why = format!(
-                "the job {does} rows by the column {name:?}, which could single out this party or one of its rows. If that is \
-                 agreed, declare it in your --schema file ({remedy})"
-            );
-            return Err(Rejection::new(Code::PartyLeft, why).into());
-        }
-        Ok(())
-    }
-
-    /// Returns whether this party has trained with a column in this role, and whether it has opened sums with another one.
-    async fn compare_earlier_roles(
-        &self,
-        own: (&str, &ColumnRole),
-    ) -> Result<(bool, bool), PartyError> {
-        let (mut has_trained, mut has_other) = (false, false);
-        for job in self.inner.store.list_machines(MACHINE).await? {
-            let Some(earlier) = self.inner.load_job(&job).await? else { continue };
-            let earlier = earlier.manifest();
-            let roles = earlier.workload.schema().into_iter().flat_map(Schema::roles);
-            for other in roles.filter(|other| discriminant(other.1) == discriminant(own.1)) {
-                has_trained |= other == own && !earlier.workload.fills_gaps();
-                has_other |= other != own && opens_sums(earlier);
-            }
-        }
-        Ok((has_trained, has_other))
-    }
-
-    /// Rejects a new job whose declared scaling can single out rows of this party, unless its owner has consented.
-    pub(super) async fn check_scaling(
-        &self,
-        manifest: &Manifest,
-        source: &DataSource,
-    ) -> Result<(), PartyError> {
-        if manifest.workload.scaling().is_none()
-            || self.inner.is_seen_alone()
-            || self.inner.store.has_machine(&Hex32::from(manifest.hash()).to_string()).await?
-        {
-            return Ok(());
-        }
-        let (workload, source) = (manifest.workload.clone(), source.clone());
-        let find = move || {
-            let columns = workload.schema()?.column_names().map(String::as_str);
-            find_scaling_fault(&workload, &read_table(&source, columns).ok()?)
-        };
-        let Some(fault) = off_thread(find).await? else { return Ok(()) };
-        let why = format!(
-            "{fault}. Such a scaling can reveal single rows, so nothing was sent. Ask for a job with other values (`quorate \
-             schema scaling`), or consent with --seen-alone"
-        );
-        // The other parties see only the code.
-        Err(Rejection::new(Code::PartyLeft, why).into())
-    }
 }

@@ -13,19 +13,6 @@ use crate::api::Hex32;
 use crate::backoff::Backoff;
 use crate::transport::{Ask, CallError};
 
-/// Fetches the package of a job to join, waiting until every authority approved. A new job must not
-/// name people or accounts.
-pub(super) async fn fetch_package(
-    inner: &PartyCore,
-    job: &Hex32,
-) -> Result<JobPackage, PartyError> {
-    let package = load_package(inner, job).await?;
-    inner.sealing.check(&package.manifest)?;
-    inner.tag_keys.check(&package.manifest)?;
-    inner.check_values(&package.manifest).await?;
-    Ok(package)
-}
-
 /// Fetches a job's package, waiting until every authority approved.
 pub(super) async fn load_package(inner: &PartyCore, job: &Hex32) -> Result<JobPackage, PartyError> {
     let known = inner.last_package.lock().await.clone();

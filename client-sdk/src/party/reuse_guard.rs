@@ -129,7 +129,7 @@ impl JoinedJob<'_> {
         if before.job == this.job {
             return Ok(Use::Submit(batch));
         }
-        if self.party.allow_repeated_plaintexts {
+        if self.party.rules().allow_reuse {
             return Ok(Use::Submit(given(batch)));
         }
         let (found, same_question) = self.before(&before, round, root).await?;
@@ -171,7 +171,7 @@ impl JoinedJob<'_> {
         let numbers = store.get_record(NUMBERS, &root).await?;
         let name = numbers.and_then(|numbers| String::from_utf8(numbers).ok()).unwrap_or(root);
         let owner = store.get_record(PLAINTEXT, &name).await?;
-        let Some(owner) = owner.filter(|_| !self.party.allow_repeated_plaintexts) else {
+        let Some(owner) = owner.filter(|_| !self.party.rules().allow_reuse) else {
             return Ok(None);
         };
         let owner = FirstUse::from_record(owner)?.job;

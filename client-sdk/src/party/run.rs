@@ -18,6 +18,7 @@ use quorate_protocols::round::messages::Message;
 use quorate_protocols::round::party::{PartyJob, PartyOutput, PartyWork, RoundPartyEvent};
 use tokio::time::timeout;
 
+use super::admission::admit;
 use super::contribute::Contributor;
 use super::holder::KeyHolder;
 use super::job::JoinedJob;
@@ -25,7 +26,7 @@ use super::recomputing::HeldVectors;
 use super::records::MACHINE;
 use super::sums::AcceptedResults;
 use super::training::TrainerSlot;
-use super::{Compiled, Finished, PartyCore, PartyError, PartyEvent, fetch_package, tables};
+use super::{Compiled, Finished, PartyCore, PartyError, PartyEvent, tables};
 use crate::api::{Hex32, JobStatus, MAX_WAIT_MS, PartyView};
 use crate::host::Host;
 use crate::store::Batch;
@@ -57,23 +58,16 @@ impl<'a> JobRun<'a> {
 
     async fn open(party: &'a PartyCore, job: Hex32) -> Result<Self, PartyError> {
         let id = job.to_string();
-        let machine = match Host::<PartyJob>::load(&party.store, MACHINE, &id).await? {
-            Some(machine) => {
-                party.trusted().minima.check_running(machine.manifest())?;
-                party.sealing.check(machine.manifest())?;
-                machine
-            }
+        let stored = Host::<PartyJob>::load(&party.store, MACHINE, &id).await?;
+        let job = admit(party, job, stored.as_ref().map(|machine| machine.manifest())).await?;
+        let machine = match stored {
+            Some(machine) => machine,
             None => {
-                let package = fetch_package(party, &job).await?;
-                // Before anything of the size it declares is allocated.
-                party.trusted().minima.check(&package.manifest)?;
-                package.verify()?;
-                package.manifest.check_new()?;
-                let manifest = &package.manifest;
+                let (package, manifest) = (job.package()?, job.manifest());
                 let initial = ModelState::of_job(manifest);
                 let entry = party.entry.clone();
                 let machine =
-                    PartyJob::join(entry, &party.trusted().minima, &package, initial.hash())?;
+                    PartyJob::join(entry, &party.trusted().minima, package, initial.hash())?;
                 let (recorder, said) = (party.recorder(&id), [] as [PartyOutput; 0]);
                 let guard = party.guard(manifest).await?;
                 Host::create(recorder, MACHINE, machine, &said, guard).await?
@@ -162,7 +156,7 @@ impl<'a> JobRun<'a> {
     ) -> Result<(TrainerSlot, Option<TableMemory>), PartyError> {
         self.job.load_tag_key().await?;
         self.job.check_stored_totals().await?;
-        self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
+        self.job.party.ask_in(&self.job.admitted).await?;
         let memory = self.job.party.memory(&self.job.manifest).await?;
         let mut training = TrainerSlot::new(trainer, memory.clone());
         if memory.as_ref().is_some_and(|memory| memory.is_resumed) {
@@ -206,7 +200,7 @@ impl<'a> JobRun<'a> {
         // Whoever missed an attempt is not invited to the next, until it asks again.
         if !self.contributor.is_invited() && self.job.machine.earlier().is_none() {
             self.job.check_left_out().await?;
-            self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
+            self.job.party.ask_in(&self.job.admitted).await?;
         }
         Ok(known)
     }
@@ -356,7 +350,7 @@ impl<'a> JobRun<'a> {
     /// Takes part in the making of the job's key until it is made; with the job's end, if it is over.
     pub(super) async fn until_key(&mut self) -> Result<(JobKey, Option<Outcome>), PartyError> {
         let mut busy = true;
-        self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
+        self.job.party.ask_in(&self.job.admitted).await?;
         loop {
             let wait_ms = if busy { 0 } else { MAX_WAIT_MS };
             let view = self.results.view(&mut self.job, 0, None, wait_ms).await?;
@@ -369,7 +363,7 @@ impl<'a> JobRun<'a> {
                 (None, None) => {}
             }
             // Whoever was late is not called again until it asks.
-            self.job.party.ask_in(&self.job.hash, &self.job.manifest).await?;
+            self.job.party.ask_in(&self.job.admitted).await?;
             busy = self.work_on_key().await?;
         }
     }

@@ -1,24 +1,25 @@
 //! Implements a party's state, which all its jobs share. The other files add methods to it.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, RwLock};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::internal::SALT_HEADER;
-use quorate_protocols::job::{Manifest, RosterEntry};
+use quorate_protocols::job::RosterEntry;
 use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::role::Role;
 use quorate_protocols::round::messages::{Join, Message};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name};
 
+use super::admission::AdmittedJob;
 use super::error::PartyError;
 use super::event::PartyEvent;
 use super::log_throttle::LogThrottle;
+use super::owner_rules::OwnerRules;
 use super::running_jobs::RunningJobs;
-use super::sealing_policy::SealingPolicy;
 use super::tag_keys::TagKeys;
 use super::trusted::TrustedAuthorities;
 use crate::accountant::{Accountant, BudgetError};
@@ -42,7 +43,7 @@ const MAX_SKEW_MS: u64 = 30_000;
 
 /// A future that is compiled in this crate. An `async fn` is compiled again in each crate that
 /// awaits it, so the public functions await private ones that return this type.
-pub(super) type Compiled<'a, T> = BoxFuture<'a, Result<T, PartyError>>;
+pub(crate) type Compiled<'a, T> = BoxFuture<'a, Result<T, PartyError>>;
 
 /// A connected party; clones share it.
 #[derive(Clone)]
@@ -60,7 +61,7 @@ pub(super) struct PartyCore {
     pub(super) aggregator_url: String,
     pub(super) aggregator: VerifyKey,
     pub(super) authorities: TrustedAuthorities,
-    pub(super) allow_repeated_plaintexts: bool,
+    pub(super) rules: RwLock<Arc<OwnerRules>>,
     pub(super) data_set: Name,
     /// Held while it is noted with whom the data set is counted.
     pub(super) counting: tokio::sync::Mutex<Option<Settled>>,
@@ -74,9 +75,6 @@ pub(super) struct PartyCore {
     pub(super) events: Arc<LogThrottle>,
     /// Whether the aggregator takes headers with an extension.
     pub(super) extends: AtomicBool,
-    /// Whether the owner agrees that the only other party learns this one's own figures.
-    pub(super) seen_alone: AtomicBool,
-    pub(super) sealing: SealingPolicy,
     pub(super) tag_keys: TagKeys,
     pub(super) cosigner: PartyCosigner,
     pub(super) running: RunningJobs,
@@ -95,8 +93,6 @@ pub(super) struct Settled {
 /// The state that all jobs of a party share.
 #[derive(Default)]
 pub(super) struct PartyCosigner {
-    /// Whether the party leaves a job whose logs a quorum does not cosign.
-    pub(super) is_required: AtomicBool,
     /// Held during an exchange, so that two jobs cannot cosign different successors of one
     /// checkpoint.
     pub(super) turn: tokio::sync::Mutex<()>,
@@ -114,7 +110,7 @@ impl PartyCore {
 
     /// Whether the owner agrees that others may learn this party's own figures.
     pub(super) fn is_seen_alone(&self) -> bool {
-        self.allow_repeated_plaintexts || self.seen_alone.load(Ordering::Relaxed)
+        self.rules().is_seen_alone()
     }
 
     /// Asks the aggregator what it accepts: another version may have taken its place.
@@ -136,15 +132,6 @@ impl PartyCore {
                  numbers. Ask its operator to upgrade it"
             );
         }
-    }
-
-    /// Refuses a new job whose exact counts would show this party's own to the only other one,
-    /// unless the owner agreed.
-    pub(super) fn check_seen_alone(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        if manifest.shows_lone_party() && !self.is_seen_alone() {
-            return Err(PartyError::SeenAlone { title: manifest.title.clone() });
-        }
-        Ok(())
     }
 
     pub(super) fn job_url(&self, job: &Hex32) -> String {
@@ -207,8 +194,18 @@ impl PartyCore {
         Ok(rejection.into())
     }
 
+    /// Asks to take part before the party's data are read.
+    pub(super) async fn enter(&self, job: &AdmittedJob) -> Result<(), PartyError> {
+        // The job would wait for a party that enters, and then proves to be behind.
+        if !self.has_finished(&job.id().to_string()).await? {
+            self.leave_positions().await?;
+        }
+        self.ask_in(job).await
+    }
+
     /// Asks to take part, or to be invited from the next attempt on.
-    pub(super) async fn ask_in(&self, job: &Hex32, manifest: &Manifest) -> Result<(), PartyError> {
+    pub(super) async fn ask_in(&self, job: &AdmittedJob) -> Result<(), PartyError> {
+        let (manifest, job) = (job.manifest(), &job.id());
         let certificates = self.certificates_for(manifest)?;
         let join = Join { manifest: manifest.hash(), entry: self.entry.clone(), certificates };
         let join = join.signed(&self.keys.identity).to_wire();

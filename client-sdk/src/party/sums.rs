@@ -320,7 +320,7 @@ impl AcceptedResults {
             let is_own = tag.as_ref().is_some_and(|tag| !tag.is_adopted());
             let unverified = match &tag {
                 Some(tag) if tag.is_doubted() => {
-                    job.party.tag_keys.check_optional(DOUBTED)?;
+                    job.party.rules().check_unverified(DOUBTED)?;
                     Some((DOUBTED, "compare the result's hash with another party's"))
                 }
                 None if manifest.allows_tags() && !manifest.is_checked() => {

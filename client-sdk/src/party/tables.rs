@@ -14,6 +14,7 @@ use quorate_protocols::round::party::{PartyJob, PartyWork, RoundPartyEvent};
 use quorate_protocols::stored::Stored as _;
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Name, Signed, encode};
+use quorate_runtime::internal::find_restore_time;
 
 use super::differencing_guard::COUNTED;
 use super::job::JoinedJob;
@@ -130,7 +131,7 @@ impl PartyCore {
         if manifest.workload.schema().is_none() {
             return Ok(None);
         }
-        let job = manifest.hash().to_string();
+        let (job, rules) = (manifest.hash().to_string(), self.rules_for(&manifest.hash()));
         let is_resumed = TableMemory::has_mark(&self.store, &job).await?;
         let is_read = self.given_table(&job).await?.is_some_and(GivenTable::is_read);
         // A job that has opened a sum without a version continues without one.
@@ -149,9 +150,10 @@ impl PartyCore {
             data_set: self.data_set.to_string(),
             id: self.data_set_id().await?,
             job,
-            seen_alone: self.is_seen_alone(),
-            own_selection: self.sealing.own_selection(),
-            most_trainings: self.sealing.most_trainings(),
+            seen_alone: rules.is_seen_alone(),
+            reading: rules.to_reading()?,
+            budgets: rules.list_budgets()?,
+            most_trainings: rules.most_trainings(),
             is_resumed,
             guard,
         }))
@@ -172,7 +174,7 @@ impl PartyCore {
         // This store may be new, or an older copy.
         let mut next = self.latest_known().await?.map_or(0, |latest| latest.saturating_add(1));
         let hides_records = self.hides_records_in_total(manifest).await?;
-        let mut has_earlier_tables = next > 0;
+        let (mut has_earlier_tables, restored) = (next > 0, find_restore_time(&self.store).await?);
         if next == 1 && !self.has_history().await? {
             for other in self.store.list_machines(MACHINE).await? {
                 let Some(machine) = self.load_job(&other).await? else { continue };
@@ -180,7 +182,7 @@ impl PartyCore {
                 if earlier.workload.vector_len().is_some() {
                     // An exact average has version 0, too, but is no table.
                     has_earlier_tables &= !earlier.needs_companions();
-                } else if hides_records && other != job {
+                } else if hides_records && other != job && restored.is_none() {
                     // Until 0.4.0, jobs with such noise all had version 0 and left no copy.
                     next = 0;
                 }
@@ -189,6 +191,7 @@ impl PartyCore {
         Ok(VersionGuard {
             next,
             has_earlier_tables: has_earlier_tables && next > 0,
+            restored_ms: restored.flatten().filter(|_| next > 0).unwrap_or(0),
             hides_records,
             marks_small_changes: self.marks_small_changes,
         })
@@ -206,7 +209,7 @@ impl PartyCore {
     }
 
     /// Notes which earlier jobs have shown their tables, and forgets the tables that every authority says were never opened.
-    async fn review_earlier_jobs(&self) -> Result<(), PartyError> {
+    pub(super) async fn review_earlier_jobs(&self) -> Result<(), PartyError> {
         let name = self.data_set.as_str();
         for job in DataSetHistory::load(&self.store, name).await?.list_unshown() {
             let Some(machine) = self.load_job(&job).await? else { continue };

@@ -19,11 +19,12 @@ use quorate_protocols::round::totals::{
 };
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
 
+use super::admission::check_verifiable;
 use super::job::JoinedJob;
 use super::records::CONVERGED;
 use super::records::{RESULT, result_key};
 use super::state::AGGREGATOR;
-use super::{Party, PartyCore, PartyError, PartyEvent};
+use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
 use crate::keys::MAX_CERTIFICATE_BYTES;
 use crate::machine::log_line;
@@ -40,17 +41,6 @@ pub(super) const DOUBTED: &str =
 /// Kind of the empty records of the jobs in which this party has verified every total that it used, by job.
 pub(super) const VERIFIED: &str = "totals-verified";
 
-impl Party {
-    /// Sets whether this party leaves a job with [`Code::BelowMinima`] instead of using a total that it cannot verify.
-    ///
-    /// By default the party accepts a total of `pad`, `rlwe` or `ddh-mcfe` without a tag, with a warning, while an authority says
-    /// that some role may be too old for tags, and likewise sealed trees of edition 5. It always rejects a total with a wrong tag,
-    /// and checked trees without both authorities' signatures.
-    pub fn require_verified(&self, is_required: bool) {
-        self.inner.tag_keys.is_required.store(is_required, Ordering::Relaxed);
-    }
-}
-
 impl PartyCore {
     /// Returns a job's key, or `None` if the job can have no tags or an authority has no share.
     pub(super) async fn find_tag_key(
@@ -58,7 +48,6 @@ impl PartyCore {
         job: &Hex32,
         manifest: &Manifest,
     ) -> Result<Option<Arc<TagKey>>, PartyError> {
-        self.tag_keys.check(manifest)?;
         if !manifest.allows_tags() {
             return Ok(None);
         }
@@ -90,10 +79,10 @@ impl PartyCore {
         job: &str,
         manifest: &Manifest,
     ) -> Result<(), PartyError> {
-        self.tag_keys.check(manifest)?;
+        check_verifiable(&self.rules(), manifest)?;
         if manifest.allows_tags() && !self.has_verified(job).await? {
             let why = "this job's results rest on a total that the party took without verifying it";
-            self.tag_keys.check_optional(why)?;
+            self.rules().check_unverified(why)?;
             let detail = format!("{why}; compare the result's hash with another party's");
             self.report(&PartyEvent::DataNote { detail });
         }
@@ -135,7 +124,7 @@ impl PartyCore {
             };
             let answer = match self.http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
                 Err(error) if is_old(&error) || is_retired(&error) => {
-                    self.tag_keys.check_optional(&error.to_string())?;
+                    self.rules().check_unverified(&error.to_string())?;
                     return Ok(None);
                 }
                 answer => answer?,
@@ -173,7 +162,7 @@ impl JoinedJob<'_> {
 
     /// Rejects an attempt or a total without a tag, unless some role may be too old for tags (P17).
     pub(super) async fn check_may_lack_tags(&self, round: u32) -> Result<(), PartyError> {
-        self.party.tag_keys.check_optional(UNTAGGED)?;
+        self.party.rules().check_unverified(UNTAGGED)?;
         if self.requires_tags().await? {
             let why = format!(
                 "round {round} has no tag, although the authorities know that all roles can tag, so its total may be false; \
@@ -228,7 +217,7 @@ impl JoinedJob<'_> {
             }
         }
         let why = "the aggregator has erased the sums of this job, and no party has confirmed the model that it signed";
-        self.party.tag_keys.check_optional(why)?;
+        self.party.rules().check_unverified(why)?;
         if self.requires_tags().await? {
             let why =
                 format!("{why}; report this to its operator, and get the model from another party");

@@ -99,10 +99,6 @@ impl TrainerSlot {
         if self.idle.is_none() {
             return Ok(());
         }
-        // Only released kinds of jobs may replace the default limit by a total of their own.
-        if job.manifest.workload.has_private_trees() {
-            job.party.ledgers.assign(job.hash.into(), job.party.data_set.clone());
-        }
         if let Some(charge) = job.manifest.charge(round)
             && let Err(error) = job.party.ledgers.check(&job.party.store, &charge).await
         {

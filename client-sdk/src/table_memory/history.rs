@@ -123,6 +123,11 @@ impl KnownTable {
         self.uses.iter().any(|used| used.is_shown)
     }
 
+    /// Returns whether a job has counted the table before this time.
+    pub(super) fn precedes(&self, at_ms: u64) -> bool {
+        self.uses.iter().any(|used| used.at_ms < at_ms)
+    }
+
     fn is_exact(&self) -> bool {
         self.uses.iter().any(|used| used.is_exact)
     }
@@ -283,13 +288,15 @@ impl DataSetHistory {
         }
     }
 
-    /// Returns how the table of `now` relates to the tables whose sketches are `earlier`.
+    /// Returns how the table of `now` relates to the tables whose sketches are `earlier`. A table from
+    /// before `restored_ms` lends its version to no other.
     pub(super) fn judge(
         &self,
         earlier: &[Sketches],
         now: &Sketches,
         job: &TableUse,
         has_consent: bool,
+        restored_ms: u64,
     ) -> Verdict {
         let selection = job.selection();
         let changes: Vec<TableChange> =
@@ -300,7 +307,8 @@ impl DataSetHistory {
         let is_in_order = |at: &usize| {
             let version = self.tables[*at].version;
             let mut alike = self.tables.iter().filter(|table| table.version == version);
-            Some(version) == latest || alike.any(KnownTable::is_shown)
+            !self.tables[*at].precedes(restored_ms)
+                && (Some(version) == latest || alike.any(KnownTable::is_shown))
         };
         let may_count = |at: &usize| {
             let table = &self.tables[*at];

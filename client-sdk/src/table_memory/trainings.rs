@@ -3,7 +3,7 @@
 //! The count follows from the [history](super::history) of the data set, which forgets a job once
 //! every authority confirms that it has opened nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use quorate_models::internal::Remark;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -14,7 +14,10 @@ use quorate_runtime::internal::has_lost_trainings;
 
 use super::history::{DataSetHistory, HISTORY, list_sealed_jobs};
 use super::{MONTHS, TableMemory};
+use crate::accountant::BudgetError;
+use crate::decision::DecidedBudgets;
 use crate::party::{MACHINE, PartyError};
+use crate::store::Store;
 
 const RISK: &str = "With each training, a party that invents rows can rebuild more of your rare \
                     rows, and only private trees (--epsilon) bound that";
@@ -32,6 +35,10 @@ impl TableMemory {
         if own == 0 {
             return Ok(None);
         }
+        if let Some((budgets, most)) = self.budgets.as_ref().zip(self.most_trainings) {
+            let excess = find_excess_trainings(&self.store, budgets, own, most).await?;
+            return excess.map_or(Ok(None), |why| Err(PartyError::from(why).into()));
+        }
         if self.most_trainings.is_some() && has_lost_trainings(&self.store, &self.data_set).await? {
             let why = format!(
                 "this store is an older copy, so its count of sealed trainings may be too low; \
@@ -43,7 +50,7 @@ impl TableMemory {
         }
         let mut spent = 0;
         for job in earlier {
-            spent += self.count_job(job).await?;
+            spent += count_job(&self.store, job).await?;
         }
         let most = self.most_trainings.unwrap_or(WARNING_THRESHOLD);
         if spent + own <= u64::from(most) {
@@ -74,26 +81,11 @@ impl TableMemory {
         months: &BTreeSet<String>,
         own: u64,
     ) -> anyhow::Result<Option<Remark>> {
-        if own == 0 || months.is_empty() {
+        if own == 0 || self.budgets.is_some() {
             return Ok(None);
         }
-        let mut spent = BTreeMap::from_iter(months.iter().map(|month| (month, 0)));
-        for name in self.store.list_keys(HISTORY, "").await?.iter().filter(|name| !name.is_empty())
-        {
-            for job in list_sealed_jobs(&DataSetHistory::load(&self.store, name).await?.tables) {
-                let held: BTreeSet<String> = match self.store.get_record(MONTHS, job).await? {
-                    Some(record) => decode_own(&record)?,
-                    None => [name.clone()].into(),
-                };
-                if !held.is_disjoint(months) {
-                    let count = self.count_job(job).await?;
-                    let shared = spent.iter_mut().filter(|(month, _)| held.contains(**month));
-                    shared.for_each(|(_, spent)| *spent += count);
-                }
-            }
-        }
         let most = self.most_trainings.unwrap_or(WARNING_THRESHOLD);
-        let worst = spent.into_iter().rev().max_by_key(|(_, spent)| *spent);
+        let worst = find_most_trained(&self.store, months, |month, held| month == held).await?;
         Ok(worst.filter(|(_, spent)| spent + own > u64::from(most)).map(|(month, spent)| {
             Remark::warning(format!(
                 "the rows of {month} have been in {spent} sealed trainings, and this job counts as \
@@ -102,14 +94,68 @@ impl TableMemory {
             ))
         }))
     }
+}
 
-    /// Returns how often an earlier job counts.
-    async fn count_job(&self, job: &str) -> anyhow::Result<u64> {
-        Ok(match self.store.load_machine(MACHINE, job).await? {
-            Some((_, state)) => {
-                PartyJob::from_state(&state)?.manifest().workload.count_sealed_trainings()
-            }
-            None => 1,
-        })
+/// Returns why a job that counts `own` times would take rows of the decided `budgets` beyond the
+/// `most` trainings.
+pub(crate) async fn find_excess_trainings(
+    store: &Store,
+    budgets: &DecidedBudgets,
+    own: u64,
+    most: u32,
+) -> Result<Option<Rejection>, BudgetError> {
+    for name in &budgets.names {
+        if budgets.may_lack_jobs(store, name).await? && has_lost_trainings(store, name).await? {
+            let why = format!(
+                "this store was restored, so the budget {name} may lack sealed trainings; allow for \
+                 them with `quorate party decide --trainings`, and reopen it with `quorate party \
+                 budget --data-set {name} --limit EPSILON`"
+            );
+            return Ok(Some(Rejection::new(Code::BudgetSpent, why)));
+        }
     }
+    let overlaps = |budget: &str, account: &str| budgets.overlaps(budget, account);
+    let worst = find_most_trained(store, &budgets.names, overlaps).await?;
+    Ok(worst.filter(|(_, spent)| spent + own > u64::from(most)).map(|(name, spent)| {
+        let why = format!(
+            "the rows of the budget {name} have been in {spent} sealed trainings, and this job \
+             counts as {own}, but the limit is {most}. {RISK}. Ask for fewer trees, or change \
+             --trainings or --date with `quorate party decide`"
+        );
+        Rejection::new(Code::BudgetSpent, why)
+    }))
+}
+
+/// Returns the first of the `names` whose rows have been in the most sealed trainings, and their
+/// count. A training counts for a name that `overlaps` one of its months, or else its data set.
+async fn find_most_trained<'a>(
+    store: &Store,
+    names: impl IntoIterator<Item = &'a String>,
+    overlaps: impl Fn(&str, &str) -> bool,
+) -> Result<Option<(&'a String, u64)>, BudgetError> {
+    let mut spent = Vec::from_iter(names.into_iter().map(|name| (name, 0)));
+    for data_set in store.list_keys(HISTORY, "").await?.iter().filter(|name| !name.is_empty()) {
+        for job in list_sealed_jobs(&DataSetHistory::load(store, data_set).await?.tables) {
+            let held: BTreeSet<String> = match store.get_record(MONTHS, job).await? {
+                Some(record) => decode_own(&record)?,
+                None => [data_set.clone()].into(),
+            };
+            let counts = |name: &str| held.iter().any(|own| overlaps(name, own));
+            if spent.iter().any(|(name, _)| counts(name)) {
+                let count = count_job(store, job).await?;
+                spent.iter_mut().filter(|own| counts(own.0)).for_each(|own| own.1 += count);
+            }
+        }
+    }
+    Ok(spent.into_iter().rev().max_by_key(|(_, spent)| *spent))
+}
+
+/// Returns how often an earlier job counts.
+async fn count_job(store: &Store, job: &str) -> Result<u64, BudgetError> {
+    Ok(match store.load_machine(MACHINE, job).await? {
+        Some((_, state)) => {
+            PartyJob::from_state(&state)?.manifest().workload.count_sealed_trainings()
+        }
+        None => 1,
+    })
 }

@@ -24,7 +24,13 @@ impl TableMemory {
     ) -> Vec<Remark> {
         let is_lost =
             history.tables.is_empty() && self.guard.is_some_and(|guard| guard.has_earlier_tables);
+        let restored_ms = self.guard.map_or(0, |guard| guard.restored_ms);
         let change = match verdict {
+            Verdict::Small if history.tables.iter().all(|own| own.precedes(restored_ms)) => Some(
+                "this store was restored, so its table counts as changed. This party stops unless three parties have large \
+                 changes, or you consent with --seen-alone"
+                    .to_owned(),
+            ),
             Verdict::Small => Some(format!(
                 "the table has a small change: edits, or fewer than 300 added or removed rows. This party stops unless three parties \
                  have large changes. {CHOICES}"

@@ -333,6 +333,26 @@ async fn no_row_decides_whether_a_party_joins_a_job_with_noise() {
     }
 }
 
+#[tokio::test]
+async fn no_job_makes_a_row_the_header() {
+    let (name, folder) = (Name::new("p").unwrap(), tempfile::tempdir().unwrap());
+    let probe = counts([("Anna", amount().1)], "Bern", 100);
+    let schema = "target = 'town'\nclasses = ['Bern', 'Chur']\n\
+                  columns = [{ name = 'name', kind.category.levels = ['Eva'] }]";
+    let schema = crate::schema_file::SchemaDocument::parse(schema, "schema").unwrap();
+    let declared = schema.declare_columns(ReadOptions::default());
+    for (job, options) in
+        [(noised(probe.clone()), ReadOptions::default()), (exact(probe), declared)]
+    {
+        for first in ["name,town\n", "Customers in June\n\nname,town\n", "Eva,Chur\nname,town\n"] {
+            let path = folder.path().join("a.csv");
+            fs::write(&path, format!("{first}Eva,Chur\nAnna,Bern\nUrs,Chur\n")).unwrap();
+            let source = DataSource { options: options.clone(), ..TableOrigin::File(path).into() };
+            assert!(source.has_columns(&name, &job).await.is_err(), "{first}");
+        }
+    }
+}
+
 #[test]
 fn every_cause_of_lost_rows_has_the_same_kind() {
     let jobs = [exact(workload([amount()])), noised(workload([amount()]))];

@@ -101,10 +101,6 @@ pub(super) async fn run(
         return Err(Rejection::new(Code::BadManifest, "this is not a payments job").into());
     };
     let is_network = spec.network == party.name;
-    if !spec.names(&party.name) {
-        let why = format!("the job names no party {}: check --name", party.name);
-        return Err(Rejection::new(Code::UnknownParty, why).into());
-    }
     if is_network {
         party.check_not_erased(&job.into()).await?;
     }

@@ -29,7 +29,8 @@ use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{TargetKind, VerticalSpec};
 
-use super::{PartyCore, PartyError, PartyEvent, fetch_package};
+use super::admission::{AdmittedJob, admit};
+use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::blob::{Blob, BlobReader, BlobWriter};
@@ -103,6 +104,7 @@ struct AlignedParty {
 /// A vertical job this party takes part in.
 struct VerticalRun<'a> {
     party: &'a PartyCore,
+    admitted: AdmittedJob,
     job: Hex32,
     id: String,
     manifest: Arc<Manifest>,
@@ -154,27 +156,21 @@ pub(super) async fn run(
     let id = job.to_string();
     party.check_not_erased(&job).await?;
     let known = Host::<VerticalPartyJob>::load(&party.store, MACHINE, &id).await?;
+    let admitted = admit(party, job, known.as_ref().map(|machine| machine.manifest())).await?;
     let (machine, rows) = match known {
         Some(machine) => {
-            party.trusted().minima.check_running(machine.manifest())?;
-            party.sealing.check(machine.manifest())?;
             let rows = party.store.require_record(ROWS, &id).await?;
             let rows = postcard::from_bytes(&rows).map_err(|_| StoreError::BadNumber)?;
             (machine, rows)
         }
         None => {
-            let package = fetch_package(party, &job).await?;
-            if tree_spec(&package.manifest).is_ok() {
+            if tree_spec(admitted.manifest()).is_ok() {
                 return Err(PartyError::Config(
                     "the job's model is boost; call run_vertical_trees".to_owned(),
                 ));
             }
-            party.trusted().minima.check(&package.manifest)?;
-            package.verify()?;
-            package.manifest.check_new()?;
-            can_pay(party, &job, &package.manifest).await?;
-            let AlignedParty { machine, said, rows } =
-                align_rows(party, job, &package, &table).await?;
+            can_pay(party, &job, admitted.manifest()).await?;
+            let AlignedParty { machine, said, rows } = align_rows(party, &admitted, &table).await?;
             let stored = postcard::to_allocvec(&rows).map_err(|_| StoreError::BadNumber)?;
             let stored = Batch::new().put_record(ROWS, &id, stored);
             let recorder = party.recorder(&id);
@@ -182,7 +178,7 @@ pub(super) async fn run(
         }
     };
     TableMemory::pin_columns(&party.store, &id, &table).await?;
-    let mut run = VerticalRun::with(party, job, machine, rows, &table).await?;
+    let mut run = VerticalRun::with(party, admitted, machine, rows, &table).await?;
     run.until_end().await
 }
 
@@ -225,12 +221,12 @@ async fn write(party: &PartyCore, space: &str, bytes: &[u8]) -> Result<Blob, Par
 impl<'a> VerticalRun<'a> {
     async fn with(
         party: &'a PartyCore,
-        job: Hex32,
+        admitted: AdmittedJob,
         machine: Host<VerticalPartyJob>,
         rows: Vec<u32>,
         table: &Table,
     ) -> Result<Self, PartyError> {
-        let manifest = Arc::new(machine.manifest().clone());
+        let (job, manifest) = (admitted.id(), Arc::clone(admitted.manifest()));
         let spec = spec(&manifest)?;
         let own: Vec<usize> = rows.iter().map(|row| *row as usize).collect();
         let block = spec.block(&party.name).ok_or_else(|| {
@@ -265,6 +261,7 @@ impl<'a> VerticalRun<'a> {
         });
         Ok(Self {
             party,
+            admitted,
             job,
             id,
             machine,
@@ -281,13 +278,13 @@ impl<'a> VerticalRun<'a> {
     }
 
     async fn until_end(&mut self) -> Result<VerticalFinished, PartyError> {
-        self.party.ask_in(&self.job, &self.manifest).await?;
+        self.party.ask_in(&self.admitted).await?;
         let mut seen = None;
         loop {
             let shown = look(self.party, &self.job, seen, MAX_WAIT_MS).await?;
             seen = Some(mark(&shown.view));
             if shown.outcome.is_none() && shown.view.epoch.is_none() {
-                self.party.ask_in(&self.job, &self.manifest).await?;
+                self.party.ask_in(&self.admitted).await?;
             }
             let outputs =
                 self.apply(VerticalPartyEvent::View(Box::new(shown.view)), Batch::new()).await?;

@@ -29,6 +29,7 @@ use crate::backoff::Backoff;
 use crate::blob::{BlobReader, download};
 use crate::learn::data::Table;
 use crate::machine::in_context;
+use crate::party::admission::AdmittedJob;
 use crate::party::calls::quick;
 use crate::party::data::NoColumn;
 use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
@@ -43,19 +44,12 @@ const BATCHES_IN_FLIGHT: usize = 16;
 /// Finds the rows that all parties have, and makes the party's machine.
 pub(super) async fn align_rows(
     party: &PartyCore,
-    job: Hex32,
-    package: &JobPackage,
+    admitted: &AdmittedJob,
     table: &Table,
 ) -> Result<AlignedParty, PartyError> {
-    let manifest = Arc::new(package.manifest.clone());
+    let (job, package) = (admitted.id(), admitted.package()?);
+    let manifest = Arc::clone(admitted.manifest());
     let spec = spec(&manifest)?;
-    if spec.block(&party.name).is_none() {
-        return Err(Rejection::new(
-            Code::UnknownParty,
-            format!("the job names no columns of {}: check --name", party.name),
-        )
-        .into());
-    }
     let own = OwnRows::new(table, spec, &party.name)
         .map_err(|error| PartyError::Training(NoColumn(error.to_string()).into()))?;
     let identifiers = &own.identifiers;
@@ -65,7 +59,7 @@ pub(super) async fn align_rows(
     let mut made: Option<(Hash, PartyTags, RowCounts)> = None;
     let (mut seen, mut sent, mut backoff) = (None, HashSet::new(), Backoff::new());
     let mut submitted: Option<Label> = None;
-    party.ask_in(&job, &manifest).await?;
+    party.ask_in(admitted).await?;
     loop {
         let shown = look(party, &job, seen, MAX_WAIT_MS).await?;
         if let Some(outcome) = &shown.outcome {
@@ -74,7 +68,7 @@ pub(super) async fn align_rows(
         let view = shown.view;
         seen = Some(mark(&view));
         if view.epoch.is_none() {
-            party.ask_in(&job, &manifest).await?;
+            party.ask_in(admitted).await?;
         }
         let me = Participant { me: &party.name, identity: &identity, manifest: &manifest };
         let (tags, common) = match align::next(&me, &party.entry, declared, &view)? {

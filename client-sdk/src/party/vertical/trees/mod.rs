@@ -24,7 +24,8 @@ use crate::api::Hex32;
 use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
-use crate::party::{Compiled, Party, PartyCore, PartyError, PartyEvent, fetch_package, off_thread};
+use crate::party::admission::admit;
+use crate::party::{Compiled, Party, PartyCore, PartyError, PartyEvent, off_thread};
 use crate::store::Batch;
 use crate::table_memory::TableMemory;
 use crate::vertical::block;
@@ -100,24 +101,6 @@ impl Party {
             Box::pin(finish(&steps, outcome, (table, rows), earlier)).await
         })
     }
-}
-
-/// Rejects a job of trees that may show the label holder this party's own scores, unless the owner has agreed.
-pub(in crate::party) fn check_lone_scores(
-    party: &PartyCore,
-    manifest: &Manifest,
-) -> Result<(), PartyError> {
-    let Ok(spec) = spec(manifest) else { return Ok(()) };
-    let is_lone = spec.trees().is_some_and(|trees| trees.lone_scores || spec.lone_changes);
-    if !is_lone || spec.holder == party.name || party.is_seen_alone() {
-        return Ok(());
-    }
-    let why = format!(
-        "job {:?} may show {} your own score of every common row; agree with --seen-alone, or ask for a job with a third \
-         party and without lone_changes",
-        manifest.title, spec.holder
-    );
-    Err(Rejection::new(Code::BelowMinima, why).into())
 }
 
 /// Stops a party whose scores give columns away. It only warns if its owner has consented, or if the job `is_older` than
@@ -262,60 +245,51 @@ async fn run(
 ) -> Result<EndedTreeRun<'_>, PartyError> {
     let id = job.to_string();
     party.check_not_erased(&job).await?;
-    let (machine, worker, rows, earlier) =
-        match Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await? {
-            Some(machine) => {
-                party.trusted().minima.check_running(machine.manifest())?;
-                party.sealing.check(machine.manifest())?;
-                let rows = load::<Vec<u32>>(party, ROWS, &id).await?.unwrap_or_default();
-                let earlier = load_earlier(party, machine.manifest()).await?;
-                let trees = match &earlier {
-                    Some(part) => part.trees.clone(),
-                    None => list(party, TREES, &job).await?,
-                };
-                let own = (machine.manifest(), machine.trained());
-                let (worker, hash) = prepare(party, own, (&table, &rows), trees).await?;
-                // The owner can still bring the right table, so the party does not leave the job.
-                machine
-                    .check_rows(&hash)
-                    .map_err(|rejection| PartyError::Config(rejection.detail))?;
-                (machine, worker, rows, earlier)
+    let known = Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await?;
+    let admitted = admit(party, job, known.as_ref().map(|machine| machine.manifest())).await?;
+    let (machine, worker, rows, earlier) = match known {
+        Some(machine) => {
+            let rows = load::<Vec<u32>>(party, ROWS, &id).await?.unwrap_or_default();
+            let earlier = load_earlier(party, machine.manifest()).await?;
+            let trees = match &earlier {
+                Some(part) => part.trees.clone(),
+                None => list(party, TREES, &job).await?,
+            };
+            let own = (machine.manifest(), machine.trained());
+            let (worker, hash) = prepare(party, own, (&table, &rows), trees).await?;
+            // The owner can still bring the right table, so the party does not leave the job.
+            machine.check_rows(&hash).map_err(|rejection| PartyError::Config(rejection.detail))?;
+            (machine, worker, rows, earlier)
+        }
+        None => {
+            let manifest: &Manifest = admitted.manifest();
+            if tree_spec(manifest).is_err() {
+                return Err(PartyError::Config(
+                    "the job's model is not boost; call run_vertical".to_owned(),
+                ));
             }
-            None => {
-                let package = fetch_package(party, &job).await?;
-                let manifest = &package.manifest;
-                if tree_spec(manifest).is_err() {
-                    return Err(PartyError::Config(
-                        "the job's model is not boost; call run_vertical".to_owned(),
-                    ));
-                }
-                party.trusted().minima.check(manifest)?;
-                package.verify()?;
-                manifest.check_new()?;
-                check_lone_scores(party, manifest)?;
-                can_pay(party, &job, manifest).await?;
-                let earlier = load_earlier(party, manifest).await?;
-                if let Some(part) = &earlier {
-                    check_revealed(party, &part.revealed, false)?;
-                }
-                let AlignedParty { machine, said, rows } =
-                    align_rows(party, job, &package, &table).await?;
-                let trees = earlier.as_ref().map(|part| part.trees.clone()).unwrap_or_default();
-                let (worker, hash) =
-                    prepare(party, (manifest, machine.trained()), (&table, &rows), trees).await?;
-                let (machine, said) = TreePartyJob::new((machine, said), hash);
-                // The mark also tells this job from those that an earlier version has joined.
-                TableMemory::pin_columns(&party.store, &id, &table).await?;
-                let stored = Batch::new().put_record(ROWS, &id, encode(&rows));
-                (
-                    Host::create(party.recorder(&id), TREE_MACHINE, machine, &said, stored).await?,
-                    worker,
-                    rows,
-                    earlier,
-                )
+            can_pay(party, &job, manifest).await?;
+            let earlier = load_earlier(party, manifest).await?;
+            if let Some(part) = &earlier {
+                check_revealed(party, &part.revealed, false)?;
             }
-        };
-    let mut steps = TreeRun::new(party, job, machine, worker);
+            let AlignedParty { machine, said, rows } = align_rows(party, &admitted, &table).await?;
+            let trees = earlier.as_ref().map(|part| part.trees.clone()).unwrap_or_default();
+            let (worker, hash) =
+                prepare(party, (manifest, machine.trained()), (&table, &rows), trees).await?;
+            let (machine, said) = TreePartyJob::new((machine, said), hash);
+            // The mark also tells this job from those that an earlier version has joined.
+            TableMemory::pin_columns(&party.store, &id, &table).await?;
+            let stored = Batch::new().put_record(ROWS, &id, encode(&rows));
+            (
+                Host::create(party.recorder(&id), TREE_MACHINE, machine, &said, stored).await?,
+                worker,
+                rows,
+                earlier,
+            )
+        }
+    };
+    let mut steps = TreeRun::new(party, admitted, machine, worker);
     let outcome = steps.until_end().await?;
     Ok(EndedTreeRun { steps, outcome, rows, earlier })
 }

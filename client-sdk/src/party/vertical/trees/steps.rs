@@ -27,6 +27,7 @@ use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::blob::BlobReader;
 use crate::host::Host;
+use crate::party::admission::AdmittedJob;
 use crate::party::state::AGGREGATOR;
 use crate::party::{PartyCore, PartyError, PartyEvent, off_thread};
 use crate::store::Batch;
@@ -37,6 +38,7 @@ use crate::vectors::bulk_ref;
 /// A job of trees that this party takes part in.
 pub(super) struct TreeRun<'a> {
     pub(super) party: &'a PartyCore,
+    admitted: AdmittedJob,
     pub(super) job: Hex32,
     pub(super) manifest: Arc<Manifest>,
     pub(super) machine: Host<TreePartyJob>,
@@ -52,16 +54,16 @@ pub(super) struct TreeRun<'a> {
 impl<'a> TreeRun<'a> {
     pub(super) fn new(
         party: &'a PartyCore,
-        job: Hex32,
+        admitted: AdmittedJob,
         machine: Host<TreePartyJob>,
         worker: TreeWorker,
     ) -> Self {
-        let (manifest, worker) =
-            (Arc::new(machine.manifest().clone()), Arc::new(Mutex::new(worker)));
+        let worker = Arc::new(Mutex::new(worker));
         Self {
             party,
-            job,
-            manifest,
+            job: admitted.id(),
+            manifest: Arc::clone(admitted.manifest()),
+            admitted,
             machine,
             worker,
             delivered: None,
@@ -87,7 +89,7 @@ impl<'a> TreeRun<'a> {
     pub(super) async fn until_end(&mut self) -> Result<Outcome, PartyError> {
         let (title, rounds) = (self.manifest.title.clone(), tree_spec(&self.manifest)?.count());
         self.party.report(&PartyEvent::Joined { job: self.job, title, round: 0, rounds });
-        self.party.ask_in(&self.job, &self.manifest).await?;
+        self.party.ask_in(&self.admitted).await?;
         let (mut seen, mut backoff) = (None, Backoff::new());
         loop {
             let shown = look(self.party, &self.job, seen, MAX_WAIT_MS).await?;
@@ -96,7 +98,7 @@ impl<'a> TreeRun<'a> {
             }
             seen = Some(mark(&shown.view));
             if shown.view.epoch.is_none() {
-                self.party.ask_in(&self.job, &self.manifest).await?;
+                self.party.ask_in(&self.admitted).await?;
             }
             let mut outputs =
                 self.apply(TreePartyEvent::View(Box::new(shown.view)), Batch::new()).await?;

@@ -1,0 +1,261 @@
+//! Implements the decision that a party's owner stores once: a schema, and a level of protection.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use quorate_models::internal::{MonthFilter, is_month};
+use quorate_protocols::machine::AuditEvent;
+use quorate_protocols::policy::MOST_EPSILON;
+use quorate_protocols::wire::Name;
+use quorate_runtime::clock::now_ms;
+use quorate_runtime::internal::{RowBudget, find_restore_time, format_time, list_limits};
+use serde::{Deserialize, Serialize};
+
+use crate::accountant::Accountant;
+use crate::machine::log_line;
+use crate::party::{DEFAULT_DATA_SET, PartyError};
+use crate::schema_file::SchemaDocument;
+use crate::store::{Batch, Store, StoreError, folder};
+use crate::table::{DateOrder, OwnColumns, ReadOptions};
+
+/// Kind of the record of a [`Decision`], in JSON.
+const DECISION: &str = "decision";
+/// The sealed trainings that a row may be in, unless the owner names a number.
+pub const DEFAULT_TRAININGS: u32 = 10;
+
+/// Which jobs may read a party's rows.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum Level {
+    /// Sealed trees, and jobs with noise up to the default limit.
+    Sealed {
+        /// The most sealed trainings of a row.
+        trainings: u32,
+    },
+    /// Only jobs with noise.
+    Private {
+        /// The most that all jobs together spend on a row.
+        epsilon: f64,
+    },
+}
+
+impl Level {
+    /// Returns the most sealed trainings of a row.
+    #[must_use]
+    pub const fn trainings(self) -> u32 {
+        match self {
+            Self::Sealed { trainings } => trainings,
+            Self::Private { .. } => 0,
+        }
+    }
+
+    /// Returns the most epsilon that all jobs together spend on a row.
+    #[must_use]
+    pub const fn epsilon(self) -> f64 {
+        match self {
+            Self::Sealed { .. } => MOST_EPSILON,
+            Self::Private { epsilon } => epsilon,
+        }
+    }
+}
+
+/// How the rows of each month get their own budget.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MonthlyBudgets {
+    /// The table's column that dates a row.
+    pub column: String,
+    /// The order of day and month in ambiguous dates.
+    pub order: Option<DateOrder>,
+    /// The months that a job counts.
+    pub window: u8,
+    /// The last month whose rows may have been in jobs that were charged to no month.
+    pub since: String,
+}
+
+/// What a party's owner has decided. A version that meets an unknown key stops.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Decision {
+    /// Which jobs may read the rows.
+    pub level: Level,
+    /// The text of the schema file.
+    pub schema: String,
+    /// Absent if all rows share one budget.
+    pub months: Option<MonthlyBudgets>,
+}
+
+/// Returns the month of a time, such as `2026-06`.
+#[must_use]
+pub fn name_month(at_ms: u64) -> String {
+    format_time(at_ms / 1000).chars().take(7).collect()
+}
+
+impl Decision {
+    fn decode(record: &[u8]) -> Result<Self, PartyError> {
+        serde_json::from_slice(record).map_err(|error| {
+            let why = format!("cannot read the store's decision ({error}); upgrade this program");
+            PartyError::Config(why)
+        })
+    }
+
+    pub(crate) async fn load(store: &Store) -> Result<Option<Self>, PartyError> {
+        store.get_record(DECISION, "").await?.as_deref().map(Self::decode).transpose()
+    }
+
+    /// Returns the decision of the store in `dir`, which may be in use or absent. Changes nothing.
+    ///
+    /// # Errors
+    /// Failures of the store, or a decision of a later version.
+    pub async fn peek(dir: &Path) -> Result<Option<Self>, PartyError> {
+        // A party that was killed while it created its store has left no table.
+        let records = match folder::is_embedded(dir) {
+            true => folder::records(dir, DECISION).await.unwrap_or_default(),
+            false => Vec::new(),
+        };
+        records.first().map(|(_, record)| Self::decode(record)).transpose()
+    }
+
+    /// Replaces the decision of a store, with an audit event that has the `summary`.
+    ///
+    /// # Errors
+    /// Failures of the store.
+    pub async fn replace(
+        store: &Store,
+        decision: Option<&Self>,
+        summary: &str,
+    ) -> Result<(), StoreError> {
+        let write = match decision.map(serde_json::to_vec) {
+            Some(record) => {
+                Batch::new().put_record(DECISION, "", record.map_err(|_| StoreError::BadNumber)?)
+            }
+            None => Batch::new().del_record(DECISION, ""),
+        };
+        let event = log_line("", "owner", &AuditEvent::job("decision.changed", summary));
+        store.commit(write.fact(event)).await
+    }
+
+    /// Returns the schema.
+    ///
+    /// # Errors
+    /// [`PartyError::Config`] if the text is no schema file.
+    pub fn parse_schema(&self) -> Result<SchemaDocument, PartyError> {
+        SchemaDocument::parse(&self.schema, "the decided schema")
+            .map_err(|error| PartyError::Config(error.to_string()))
+    }
+
+    /// Returns the months whose rows a run on `data_set` counts, if rows have monthly budgets.
+    pub(crate) fn find_months(&self, data_set: &Name) -> Result<Option<MonthFilter>, PartyError> {
+        let Some(MonthlyBudgets { column, order, window, .. }) = &self.months else {
+            return Ok(None);
+        };
+        let months = MonthFilter::new(column, *order, data_set.as_str(), *window);
+        months.map(Some).ok_or_else(|| {
+            PartyError::Config(format!(
+                "this party's rows have a budget for each month, but the data set is {data_set}; \
+                 name the table's last month, as in --data-set 2026-06"
+            ))
+        })
+    }
+
+    /// Returns the budgets on which a run on `data_set` draws.
+    pub(crate) fn list_budgets(&self, data_set: &Name) -> Result<DecidedBudgets, PartyError> {
+        let months = self.find_months(data_set)?.map(|months| months.list_months());
+        Ok(DecidedBudgets {
+            names: months.unwrap_or_else(|| vec![DEFAULT_DATA_SET.to_owned()]),
+            since: self.months.as_ref().map(|months| months.since.clone()),
+        })
+    }
+}
+
+/// The budgets of the rows that a run counts: one for each month, or one for all rows.
+#[derive(Clone, Debug)]
+pub(crate) struct DecidedBudgets {
+    pub(crate) names: Vec<String>,
+    /// As in [`MonthlyBudgets`].
+    since: Option<String>,
+}
+
+/// Returns whether a month has begun after the `earlier` one. Rows that are dated in the future may be
+/// of any age.
+fn has_begun_after(month: &str, earlier: &str) -> bool {
+    month > earlier && *month <= *name_month(now_ms())
+}
+
+impl DecidedBudgets {
+    /// Returns whether a job that was booked under `account` may have counted rows of `budget`.
+    pub(crate) fn overlaps(&self, budget: &str, account: &str) -> bool {
+        let is_undated = |since: &str| !is_month(account) && !has_begun_after(budget, since);
+        account == budget || self.since.as_deref().is_none_or(is_undated)
+    }
+
+    /// Returns whether a restore may have lost jobs on the rows of a budget. Later months had none.
+    pub(crate) async fn may_lack_jobs(
+        &self,
+        store: &Store,
+        budget: &str,
+    ) -> Result<bool, StoreError> {
+        let is_later = |at_ms| self.since.is_some() && has_begun_after(budget, &name_month(at_ms));
+        Ok(find_restore_time(store).await?.is_some_and(|at_ms| !at_ms.is_some_and(is_later)))
+    }
+
+    /// Returns each budget with the lower of `epsilon` and its own limit.
+    pub(crate) async fn load(
+        &self,
+        store: &Store,
+        epsilon: f64,
+    ) -> Result<Vec<RowBudget>, PartyError> {
+        let limits = list_limits(store).await?;
+        let spent = Accountant::spent(store, quorate_protocols::policy::OWNER_DELTA).await?;
+        let mut closed = Vec::new();
+        for name in &self.names {
+            let is_reopened = limits.get(name).is_some_and(|limit| *limit > 0.0);
+            if !is_reopened && self.may_lack_jobs(store, name).await? {
+                closed.push(name.as_str());
+            }
+        }
+        let mut budgets = Vec::new();
+        for name in &self.names {
+            let set = format!("`quorate party budget --data-set {name} --limit`");
+            let (limit, remedy) = match limits.get(name).filter(|own| **own < epsilon) {
+                _ if closed.contains(&name.as_str()) => {
+                    let remedy = format!(
+                        "this store was restored, and may lack what jobs have spent of {}. Take \
+                         that off each limit, and reopen each budget, as with {set}",
+                        closed.join(", ")
+                    );
+                    (0.0, remedy)
+                }
+                Some(own) => (*own, format!("ask for a lower epsilon, or raise it with {set}")),
+                None => (
+                    epsilon,
+                    "ask for a lower epsilon, or raise it with `quorate party decide`".into(),
+                ),
+            };
+            let others = spent.iter().filter(|own| own.data_set.as_str() != name);
+            let others = others.filter(|own| self.overlaps(name, own.data_set.as_str()));
+            let carried = others.map(|own| own.rho).sum();
+            budgets.push(RowBudget { name: Name::new(name)?, limit, carried, remedy });
+        }
+        Ok(budgets)
+    }
+}
+
+/// How the owner's rules make a party read its table, whatever a job or a flag says.
+#[derive(Clone, Default)]
+pub(crate) struct OwnReading {
+    pub(crate) schema: Option<Arc<SchemaDocument>>,
+    /// Whether the schema also renames and converts the columns, because it is the decided one.
+    pub(crate) is_decided: bool,
+    pub(crate) months: Option<MonthFilter>,
+}
+
+impl OwnReading {
+    pub(crate) fn apply(&self, options: &mut ReadOptions, own: &mut OwnColumns) {
+        let Some(schema) = &self.schema else { return };
+        *options = schema.declare_columns(options.clone()).keeping_months(self.months.clone());
+        if self.is_decided {
+            (*options, *own) = (schema.declare_zones(options.clone()), schema.file.own());
+        }
+    }
+}

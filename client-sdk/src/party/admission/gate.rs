@@ -1,0 +1,100 @@
+//! Loads what a party's store says about a job, sets its price, and applies the rules.
+
+use quorate_models::internal::is_month;
+use quorate_protocols::internal::BudgetLimit;
+use quorate_protocols::job::{AcceptancePolicy, Manifest};
+use quorate_protocols::policy::MOST_EPSILON;
+use quorate_protocols::rejection::Rejection;
+use quorate_protocols::wire::Name;
+use quorate_runtime::internal::{ChargeTerms, list_limits};
+
+use super::rules::{self, Rule, StoredFacts, find_own_noise_factor};
+use crate::accountant::{Accountant, BudgetError};
+use crate::party::owner_rules::OwnerRules;
+use crate::party::records::SEALED_MODEL;
+use crate::party::{DEFAULT_DATA_SET, PartyError};
+use crate::store::Store;
+use crate::table_memory::find_excess_trainings;
+
+/// Everything from which a party decides about a job, besides the manifest.
+pub(super) struct Gate<'a> {
+    pub(super) party: &'a Name,
+    pub(super) owner: &'a OwnerRules,
+    pub(super) minima: &'a AcceptancePolicy,
+    pub(super) store: &'a Store,
+    pub(super) accountant: &'a Accountant,
+}
+
+impl Gate<'_> {
+    /// Binds the job to its price, and fails unless the `rules` accept it.
+    pub(super) async fn judge(&self, rules: &[Rule], job: &Manifest) -> Result<(), PartyError> {
+        self.owner.to_reading()?;
+        self.accountant.bind(job.hash(), self.find_terms(job).await?);
+        let mut stored = self.describe_resumed();
+        stored.is_new = !self.store.has_machine(&job.hash().to_string()).await?;
+        if stored.is_new {
+            let start = job.workload.find_starting_model();
+            if let Some(name) = start.and_then(|model| model.name_sealed_model(&job.workload)) {
+                let known = self.store.get_record(SEALED_MODEL, &name.to_string()).await?;
+                stored.has_unknown_start = known.is_none();
+            }
+            stored.beyond_limit = self.find_excess(job).await?;
+        }
+        rules::apply(rules, self.owner, job, &stored)
+    }
+
+    /// Returns the facts of a job that the party has joined, which need no store.
+    pub(super) fn describe_resumed(&self) -> StoredFacts {
+        let (party, minima) = (self.party.clone(), self.minima.clone());
+        StoredFacts { party, minima, is_new: false, has_unknown_start: false, beyond_limit: None }
+    }
+
+    /// Returns which budgets pay for a job, and how much.
+    pub(super) async fn find_terms(&self, job: &Manifest) -> Result<ChargeTerms, PartyError> {
+        let (owner, mut terms) = (self.owner, ChargeTerms::default());
+        if job.privacy.noise().is_none() {
+            return Ok(terms);
+        }
+        terms.factor = find_own_noise_factor(job).filter(|_| owner.counts_own_noise());
+        if let Some((budgets, level)) = owner.list_budgets()?.zip(owner.level()) {
+            let epsilon = level.epsilon().min(owner.max_epsilon.unwrap_or(MOST_EPSILON));
+            terms.budgets = budgets.load(self.store, epsilon).await?;
+            return Ok(terms);
+        }
+        // Only a job without `format = 2` at a party without such rules may set the total itself.
+        let is_strict = owner.requires_sealing() || owner.requires_noise();
+        let is_bound = job.workload.has_private_trees() || (is_strict && job.hides_records());
+        terms.default_limit = is_bound.then_some(MOST_EPSILON);
+        if is_month(owner.data_set()?.as_str()) {
+            let usual = list_limits(self.store).await?.get(DEFAULT_DATA_SET).copied();
+            terms.default_limit = usual.map(|own| own.min(MOST_EPSILON)).or(terms.default_limit);
+        }
+        Ok(terms)
+    }
+
+    /// Returns why a new job exceeds a limit. Nothing is then spent on a job that cannot finish.
+    pub(super) async fn find_excess(
+        &self,
+        job: &Manifest,
+    ) -> Result<Option<Rejection>, PartyError> {
+        let (owner, trainings) = (self.owner, job.workload.count_sealed_trainings());
+        if let Some((budgets, most)) = owner.list_budgets()?.zip(owner.most_trainings())
+            && trainings > 0
+        {
+            return Ok(find_excess_trainings(self.store, &budgets, trainings, most).await?);
+        }
+        let rounds = job.workload.rounds();
+        let Some(mut charge) = job.charge(0).filter(|_| rounds > 0) else { return Ok(None) };
+        // Any other job without `format = 2` runs until its own total is spent.
+        if BudgetLimit::of(&charge.noise) != BudgetLimit::SetByOwner && !owner.counts_own_noise() {
+            return Ok(None);
+        }
+        // One round with this noise costs as much as all rounds.
+        charge.noise.multiplier /= f64::from(rounds).sqrt();
+        match self.accountant.check(self.store, &charge).await {
+            Ok(()) => Ok(None),
+            Err(BudgetError::Refused(rejection)) => Ok(Some(rejection)),
+            Err(BudgetError::Store(error)) => Err(error.into()),
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! Decides which jobs a party takes part in. Nothing else judges a job by the owner's rules.
+//!
+//! [`admit`] decides from the [rules](rules::RULES), the store and the manifest, and only it makes
+//! an [`AdmittedJob`]. The rules that need the party's file follow in [`table`].
+
+mod gate;
+mod rules;
+pub(super) mod table;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use quorate_protocols::job::{JobPackage, Manifest};
+use quorate_protocols::rejection::{Code, Rejection};
+
+use self::gate::Gate;
+use self::rules::RULES;
+pub(super) use self::rules::check_verifiable;
+use super::job::JoinedJob;
+use super::owner_rules::OwnerRules;
+use super::package::load_package;
+use super::trusted::Trusted;
+use super::{Party, PartyCore, PartyError};
+use crate::api::Hex32;
+use crate::table_memory::{GivenTable, TableMemory};
+
+/// A job that the owner's rules have accepted.
+#[derive(Clone)]
+pub(super) struct AdmittedJob {
+    id: Hex32,
+    manifest: Arc<Manifest>,
+    /// The verified package, unless the manifest came from the store.
+    package: Option<Arc<JobPackage>>,
+}
+
+impl AdmittedJob {
+    pub(super) const fn id(&self) -> Hex32 {
+        self.id
+    }
+
+    pub(super) const fn manifest(&self) -> &Arc<Manifest> {
+        &self.manifest
+    }
+
+    /// Returns the package of a job that the party has yet to join.
+    pub(super) fn package(&self) -> Result<&JobPackage, Rejection> {
+        let missing = || Rejection::new(Code::WrongState, "the party has joined this job already");
+        self.package.as_deref().ok_or_else(missing)
+    }
+}
+
+impl<'a> Gate<'a> {
+    fn of(party: &'a PartyCore, owner: &'a OwnerRules, trusted: &'a Trusted) -> Self {
+        let (store, accountant) = (&party.store, &party.ledgers);
+        Self { party: &party.name, owner, minima: &trusted.minima, store, accountant }
+    }
+}
+
+/// Admits a new or resumed job. Without its `stored` manifest, waits until every authority has
+/// approved it.
+pub(super) async fn admit(
+    party: &PartyCore,
+    id: Hex32,
+    stored: Option<&Manifest>,
+) -> Result<AdmittedJob, PartyError> {
+    if let Some(manifest) = stored {
+        judge(party, manifest).await?;
+        return Ok(AdmittedJob { id, manifest: Arc::new(manifest.clone()), package: None });
+    }
+    let package = load_package(party, &id).await?;
+    // Before anything of the size that it declares is allocated.
+    judge(party, &package.manifest).await?;
+    package.verify()?;
+    if !party.store.has_machine(&id.to_string()).await? {
+        package.manifest.check_new()?;
+    }
+    let manifest = Arc::new(package.manifest.clone());
+    Ok(AdmittedJob { id, manifest, package: Some(Arc::new(package)) })
+}
+
+async fn judge(party: &PartyCore, manifest: &Manifest) -> Result<(), PartyError> {
+    let (owner, trusted) = (party.rules_for(&manifest.hash()), party.trusted());
+    let gate = Gate::of(party, &owner, &trusted);
+    match Box::pin(gate.judge(RULES, manifest)).await {
+        // An earlier training is free if it has opened nothing, which only the authorities know.
+        Err(PartyError::Refused(why))
+            if why.code == Code::BudgetSpent && manifest.workload.count_sealed_trainings() > 0 =>
+        {
+            Box::pin(party.review_earlier_jobs()).await?;
+            Box::pin(gate.judge(RULES, manifest)).await
+        }
+        verdict => verdict,
+    }
+}
+
+impl Party {
+    /// Whether this party may take part in a job: it is above its minimums and, where it names its
+    /// parties, names this one.
+    ///
+    /// # Errors
+    /// [`Code::BelowMinima`], [`Code::UnknownParty`].
+    pub fn accepts(&self, manifest: &Manifest) -> Result<(), Rejection> {
+        let (owner, trusted) = (self.inner.rules_for(&manifest.hash()), self.inner.trusted());
+        let stored = Gate::of(&self.inner, &owner, &trusted).describe_resumed();
+        match rules::apply(RULES, &owner, manifest, &stored) {
+            Ok(()) => trusted.minima.check(manifest),
+            Err(PartyError::Refused(rejection)) => Err(rejection),
+            Err(error) => Err(Rejection::new(Code::BelowMinima, error.to_string())),
+        }
+    }
+
+    /// Whether this party may join a job, or resume one that it has joined. Beyond what the party
+    /// [accepts](Party::accepts), a new job must fit its budgets, and name neither people nor
+    /// accounts.
+    ///
+    /// # Errors
+    /// Those of [`Party::accepts`]; [`Code::BudgetSpent`], [`Code::BadManifest`]; failures of the
+    /// store.
+    pub async fn may_join(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        judge(&self.inner, manifest).await
+    }
+}
+
+impl JoinedJob<'_> {
+    /// Rejects the first contribution of a trainer that has gone around the owner's limits.
+    pub(super) async fn check_trainer(&self) -> Result<(), PartyError> {
+        let (owner, store) = (self.party.rules(), &self.party.store);
+        let is_counted = self.manifest.workload.count_sealed_trainings() > 0;
+        let has_gone_around = if self.machine.has_opened_sum() {
+            false
+        } else if is_counted && owner.most_trainings().is_some() {
+            !GivenTable::load(store, &self.id).await?.is_some_and(GivenTable::is_read)
+        } else {
+            let needs_reader = owner.decision().is_some()
+                || (self.manifest.workload.has_private_trees()
+                    && owner.own_schema().is_some_and(|own| own.find_customer().is_some()));
+            needs_reader && !TableMemory::has_mark(store, &self.id).await?
+        };
+        let why = "this party limits the use of its rows, but nothing has counted this job; use a \
+                   CsvTrainer, or pass `remember` on to one";
+        if has_gone_around { Err(Rejection::new(Code::BelowMinima, why).into()) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,211 @@
+//! Applies the owner's rules that need the party's file.
+//!
+//! # Security
+//! Only the names of the columns decide before the party enters a job. Rules on rows follow
+//! afterwards, so that nobody sees how long the table takes to read.
+
+use std::mem::discriminant;
+use std::sync::Arc;
+
+use quorate_models::internal::find_scaling_fault;
+use quorate_protocols::job::Manifest;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::workload::{ColumnRole, Schema, WorkloadKind};
+
+use super::gate::Gate;
+use super::rules::hides_party;
+use crate::api::Hex32;
+use crate::learn::LearnError;
+use crate::party::finding::TableFinding;
+use crate::party::own_checks::read_table;
+use crate::party::owner_rules::OwnerRules;
+use crate::party::records::MACHINE;
+use crate::party::{DataSource, PartyCore, PartyData, PartyError, off_thread};
+use crate::ports::compute;
+use crate::table::VectorFile;
+
+/// A party's table on its way into one job, after the check of its columns.
+pub(in crate::party) struct TableCheck<'a> {
+    party: &'a PartyCore,
+    owner: Arc<OwnerRules>,
+    manifest: &'a Manifest,
+    source: DataSource,
+}
+
+impl<'a> TableCheck<'a> {
+    /// Checks the names of the columns, and reads no row.
+    pub(in crate::party) async fn of_columns(
+        party: &'a PartyCore,
+        manifest: &'a Manifest,
+        mut source: DataSource,
+    ) -> anyhow::Result<Self> {
+        let owner = party.rules_for(&manifest.hash());
+        owner.to_reading()?.apply(&mut source.options, &mut source.own);
+        reject_table_as_vectors(&owner, manifest, &source).await?;
+        source.clone().has_columns(&party.name, manifest).await?;
+        Ok(Self { party, owner, manifest, source })
+    }
+
+    /// Checks the rows, and returns them as the job wants them.
+    pub(in crate::party) async fn read_rows(
+        self,
+    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
+        self.check_scaling().await?;
+        self.check_roles().await?;
+        let Self { party, owner, manifest, source } = self;
+        let memory = party.memory(manifest).await?;
+        let is_new = memory.as_ref().is_some_and(|memory| !memory.is_resumed);
+        let read = source.read_with(&party.name, manifest, memory).await?;
+        // Without a decision, only the rows show which months pay.
+        if is_new
+            && owner.decision().is_none()
+            && let Some(why) =
+                Gate::of(party, &owner, &party.trusted()).find_excess(manifest).await?
+        {
+            return Err(PartyError::from(why).into());
+        }
+        Ok(read)
+    }
+}
+
+/// Rejects a job that would take the rows of a table for vectors. A table is a file with a header or
+/// a schema.
+///
+/// # Security
+/// Such a job sends row r in round r. Its noise proves nothing, because with the unit `record` the
+/// creator only declares how much a row adds.
+pub(super) async fn reject_table_as_vectors(
+    owner: &OwnerRules,
+    manifest: &Manifest,
+    source: &DataSource,
+) -> anyhow::Result<()> {
+    let Some(dim) = manifest.workload.vector_len() else { return Ok(()) };
+    let required = match owner.requires_sealing() {
+        true => "sealing",
+        false if owner.requires_noise() && !hides_party(manifest) => "noise",
+        false => return Ok(()),
+    };
+    let is_named = owner.vector_kinds.contains(&WorkloadKind::from(&manifest.workload));
+    if is_named || !source.options.vector.is_empty() {
+        return Ok(());
+    }
+    let source = source.clone();
+    let has_names = move || match source.origin.file() {
+        Some(file) => VectorFile::open(file, &source.options, dim)?.has_names(),
+        None => Ok(true),
+    };
+    if owner.own_schema().is_none() && !compute(has_names).await?? {
+        return Ok(());
+    }
+    let why = format!(
+        "this party requires {required}, but the job would sum single rows of its table; if the \
+         file holds vectors, allow this kind of job with --allow-job"
+    );
+    Err(PartyError::from(Rejection::new(Code::BelowMinima, why)).into())
+}
+
+fn opens_sums(job: &Manifest) -> bool {
+    job.privacy.noise().is_none() && !job.is_sealed()
+}
+
+async fn lacks_column(source: &DataSource, name: &str) -> Result<bool, PartyError> {
+    let (source, name) = (source.clone(), name.to_owned());
+    let look = move || {
+        let mut columns = source.origin.columns(&source.options)?;
+        columns.adapt(&source.own.for_table(&columns))?;
+        Ok::<_, LearnError>(columns.source_position(&name).is_err())
+    };
+    off_thread(look).await?.map_err(|error| PartyError::Training(error.into()))
+}
+
+impl TableCheck<'_> {
+    /// Rejects a job that opens sums, if its weight or date column fits neither the owner's schema file nor earlier jobs.
+    ///
+    /// # Security
+    /// Two jobs with close bounds of the weight, or with similar date columns, would differ in one row. In an evaluation, a party
+    /// without the weight counts each row once, so a column that only one party has would single out its whole table.
+    async fn check_roles(&self) -> Result<(), PartyError> {
+        let Self { owner, manifest, source, .. } = self;
+        let (file, is_evaluation) = (owner.own_schema(), manifest.workload.fills_gaps());
+        let schema = manifest.workload.schema().filter(|_| is_evaluation || opens_sums(manifest));
+        let Some(schema) = schema.filter(|_| !owner.is_seen_alone()) else { return Ok(()) };
+        for own @ (name, role) in schema.roles().filter(|(_, role)| role.has_values()) {
+            let is_weight = matches!(role, ColumnRole::Weight(_));
+            let is_declared = file.map(|file| file.declares_role(schema, own));
+            if is_declared == Some(true)
+                || is_evaluation && (!is_weight || lacks_column(source, name).await?)
+            {
+                continue;
+            }
+            let (has_trained, has_other) = self.compare_earlier_roles(own).await?;
+            let fits = match is_weight {
+                true => is_declared.is_none() && (has_trained || !is_evaluation),
+                false => file.and_then(|file| file.find_aimed_role(schema)).is_none(),
+            };
+            if fits && !has_other {
+                continue;
+            }
+            let (does, remedy) = match is_weight {
+                true => (
+                    "weighs",
+                    format!(
+                        "`quorate schema infer --weight {name}`, with at most the job's bounds"
+                    ),
+                ),
+                false => (
+                    "holds out",
+                    format!(
+                        "add `{{ name = {name:?}, kind.role = \"validation-date\" }}` to its columns"
+                    ),
+                ),
+            };
+            let why = format!(
+                "the job {does} rows by the column {name:?}, which could single out this party or one of its rows. If that is \
+                 agreed, declare it in your --schema file ({remedy})"
+            );
+            return Err(Rejection::new(Code::PartyLeft, why).into());
+        }
+        Ok(())
+    }
+
+    /// Returns whether this party has trained with a column in this role, and whether it has opened sums with another one.
+    async fn compare_earlier_roles(
+        &self,
+        own: (&str, &ColumnRole),
+    ) -> Result<(bool, bool), PartyError> {
+        let (mut has_trained, mut has_other) = (false, false);
+        for job in self.party.store.list_machines(MACHINE).await? {
+            let Some(earlier) = self.party.load_job(&job).await? else { continue };
+            let earlier = earlier.manifest();
+            let roles = earlier.workload.schema().into_iter().flat_map(Schema::roles);
+            for other in roles.filter(|other| discriminant(other.1) == discriminant(own.1)) {
+                has_trained |= other == own && !earlier.workload.fills_gaps();
+                has_other |= other != own && opens_sums(earlier);
+            }
+        }
+        Ok((has_trained, has_other))
+    }
+
+    /// Rejects a new job whose declared scaling can single out rows of this party, unless its owner has consented.
+    async fn check_scaling(&self) -> Result<(), PartyError> {
+        let Self { owner, manifest, source, .. } = self;
+        if manifest.workload.scaling().is_none()
+            || owner.is_seen_alone()
+            || self.party.store.has_machine(&Hex32::from(manifest.hash()).to_string()).await?
+        {
+            return Ok(());
+        }
+        let (workload, source) = (manifest.workload.clone(), source.clone());
+        let find = move || {
+            let columns = workload.schema()?.column_names().map(String::as_str);
+            find_scaling_fault(&workload, &read_table(&source, columns).ok()?)
+        };
+        let Some(fault) = off_thread(find).await? else { return Ok(()) };
+        let why = format!(
+            "{fault}. Such a scaling can reveal single rows, so nothing was sent. Ask for a job with other values (`quorate \
+             schema scaling`), or consent with --seen-alone"
+        );
+        // The other parties see only the code.
+        Err(Rejection::new(Code::PartyLeft, why).into())
+    }
+}

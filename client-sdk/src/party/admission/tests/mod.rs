@@ -1,0 +1,216 @@
+//! Tests the rules one by one, without a store or a service.
+
+mod limit;
+
+use std::sync::Arc;
+
+use quorate_crypto::keys::Identity;
+use quorate_protocols::job::{AuthorityKey, Manifest};
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::workload::ColumnKind;
+
+use super::rules::{RULES, Rule, StoredFacts, apply};
+use super::table::reject_table_as_vectors;
+use crate::api::JobFile;
+use crate::decision::{Decision, Level};
+use crate::party::owner_rules::OwnerRules;
+use crate::party::{DataSource, PartyError};
+use crate::sample_jobs::{counts, name, texts};
+use crate::schema_file::SchemaDocument;
+use crate::table::TableOrigin;
+
+const TARGET: &str = "target = 'fraud'\nclasses = ['no', 'yes']";
+const SCHEMA: &str = "target = 'fraud'\nclasses = ['no', 'yes']\ncolumns = [
+    { name = 'amount', kind.numeric = { min = 0, max = 1024 } },
+    { name = 'channel', kind.category.levels = ['shop', 'web'] }]";
+const NOISE: &str = "privacy = { data_set = 'd', epsilon = 1.0 }";
+const AMOUNTS: &str = "histogram = { column = 'amount', edges = [100, 500] }";
+const SUM: &str = "privacy = { data_set = 'd', epsilon = 1.0, clip = 0.001 }
+    sum = { dim = 3, max_abs = 1000 }";
+
+fn read_job(text: &str) -> Result<Manifest, Rejection> {
+    let keys = |byte| Identity::from_bytes(&[byte; 64]);
+    let authority = |(own, byte)| AuthorityKey::of(&name(own), 0, &keys(byte));
+    let count = if text.contains("[threshold]") { 1 } else { 2 };
+    let authorities = [("a", 1), ("b", 2)].into_iter().take(count).map(authority).collect();
+    let file = JobFile::read(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
+    file.into_manifest(name("t"), keys(3).verify_key(), authorities, [0; 16])
+}
+
+fn make_job(keys: &str) -> Manifest {
+    read_job(&format!("format = 2\ntitle = 't'\nmax_parties = 5\nquorum = 5\n{keys}")).unwrap()
+}
+
+fn make_trees(settings: &str, schema: &str) -> Manifest {
+    make_job(&format!("[boost]\n{settings}\n[boost.schema]\n{schema}"))
+}
+
+fn read_example(file: &str) -> String {
+    let path = format!("{}/../tests/jobs/files/{file}", env!("CARGO_MANIFEST_DIR"));
+    std::fs::read_to_string(path).unwrap()
+}
+
+fn set_flags(edit: impl FnOnce(&mut OwnerRules)) -> OwnerRules {
+    let mut owner = OwnerRules::default();
+    edit(&mut owner);
+    owner
+}
+
+fn parse_schema(text: &str) -> Option<Arc<SchemaDocument>> {
+    Some(Arc::new(SchemaDocument::parse(text, "schema").unwrap()))
+}
+
+fn require_sealing() -> OwnerRules {
+    set_flags(|owner| (owner.require_sealed, owner.schema) = (true, parse_schema(SCHEMA)))
+}
+
+fn decide(level: Level) -> OwnerRules {
+    let decision = Decision { level, schema: SCHEMA.to_owned(), months: None };
+    OwnerRules::default().under(Some(decision)).unwrap()
+}
+
+fn describe_new(owner: &OwnerRules) -> StoredFacts {
+    let (party, minima) = (name("bureau"), owner.to_policy());
+    StoredFacts { party, minima, is_new: true, has_unknown_start: false, beyond_limit: None }
+}
+
+fn find_objection(owner: &OwnerRules, job: &Manifest) -> String {
+    let verdict = apply(RULES, owner, job, &describe_new(owner));
+    verdict.err().map(|error| error.to_string()).unwrap_or_default()
+}
+
+fn keep_rules(is_kept: impl Fn(&str) -> bool) -> Vec<Rule> {
+    RULES.iter().filter(|rule| is_kept(rule.name)).copied().collect()
+}
+
+#[test]
+fn each_rule_is_alone_in_rejecting_some_job() {
+    let (lax, private) = (OwnerRules::default, || decide(Level::Private { epsilon: 4.0 }));
+    let (trees, vertical) = (|keys| make_trees(keys, SCHEMA), read_example("vertical-trees.toml"));
+    let lone = vertical.replace("[vertical]", "[vertical]\nlone_changes = true");
+    let exact = make_job(&format!("sealed = false\n[boost.schema]\n{SCHEMA}"));
+    let laplace = NOISE.replace('}', ", mechanism = 'laplace' }");
+    let customers = parse_schema(&format!("customer = 'card'\n{SCHEMA}"));
+    let mails = ("mail", ColumnKind::Category { levels: texts(&["anna@example.com"]) });
+    let named = Manifest { workload: counts([mails], "fraud", 1000), ..make_job(AMOUNTS) };
+    let pair = format!("title = 't'\nmax_parties = 2\nquorum = 2\n{AMOUNTS}");
+    let cases = [
+        ("O1", lax(), read_job(&vertical.replace("bureau", "broker")).unwrap()),
+        ("O2", require_sealing(), exact),
+        ("O3", require_sealing(), make_trees("", &SCHEMA.replace("'shop'", "'rare'"))),
+        ("O4", set_flags(|owner| owner.require_verified = true), trees("edition = 5")),
+        ("O5", set_flags(|owner| owner.minima.require_noise = true), trees("")),
+        ("O6", private(), make_job(SUM)),
+        ("O7", private(), make_job(&format!("{laplace}\n{AMOUNTS}"))),
+        ("O8", set_flags(|own| own.schema = customers), make_job(&format!("{NOISE}\n{AMOUNTS}"))),
+        ("O9", lax(), named),
+        ("O10", decide(Level::Sealed { trainings: 10 }), trees("edition = 6")),
+        ("O11", require_sealing(), trees("")),
+        ("O12", lax(), read_job(&lone).unwrap()),
+        ("O13", lax(), trees("")),
+        ("O14", lax(), read_job(&pair).unwrap()),
+    ];
+    assert!(RULES.iter().map(|rule| rule.name).eq(cases.iter().map(|case| case.0)));
+    for (rule, owner, job) in cases {
+        let stored = StoredFacts {
+            has_unknown_start: rule == "O11",
+            beyond_limit: (rule == "O13").then(|| Rejection::new(Code::BudgetSpent, "")),
+            ..describe_new(&owner)
+        };
+        assert!(apply(RULES, &owner, &job, &stored).is_err(), "{rule}");
+        let verdict = apply(&keep_rules(|name| name != rule), &owner, &job, &stored);
+        assert!(verdict.is_ok(), "{rule}: {verdict:?}");
+    }
+}
+
+#[test]
+fn no_flag_loosens_a_decision() {
+    let loosen = |owner: &mut OwnerRules| {
+        (owner.max_epsilon, owner.max_sealed_trainings) = (Some(1000.0), Some(1000));
+        (owner.seen_alone, owner.allow_reuse) = (true, true);
+        owner.vector_kinds = vec![(&make_job(SUM).workload).into()];
+    };
+    for level in [Level::Sealed { trainings: 2 }, Level::Private { epsilon: 4.0 }] {
+        let owner = set_flags(loosen).under(decide(level).decision().cloned()).unwrap();
+        assert_eq!(owner.most_trainings(), Some(level.trainings()));
+        for job in [make_job(SUM), make_job(AMOUNTS), make_trees("edition = 5", SCHEMA)] {
+            assert!(find_objection(&owner, &job).contains("BELOW_MINIMA"), "{level:?}");
+        }
+        let mut other = owner.clone();
+        other.schema = parse_schema(&SCHEMA.replace("1024", "2048"));
+        assert!(owner.to_reading().is_ok());
+        assert!(matches!(other.to_reading(), Err(PartyError::Config(_))));
+    }
+}
+
+#[test]
+fn no_setting_aims_sealed_trees_at_one_row() {
+    let number = "kind.numeric = { offset = 0.0, scale_log2 = 10 }";
+    let only = |columns: &str| format!("{TARGET}\ncolumns = [{{ {columns} }}]");
+    let (same, other) = (SCHEMA.to_owned(), "\"amount\" twice, or not as");
+    let twice = format!("name = 'amount', {number} }}, {{ name = 'aMount', {number}");
+    assert_eq!(find_objection(&require_sealing(), &make_trees("", SCHEMA)), "");
+    for (settings, schema, reason) in [
+        ("subsample = 0.5", same.clone(), "subsample is 0.5"),
+        ("colsample = 0.01", same.clone(), "colsample is 0.01"),
+        ("max_step = 0.001", same.clone(), "max_step is 0.001"),
+        ("sketch = false", same.clone(), "sketch = true"),
+        ("class_weights = [0.001, 1.0]", same, "magnify single rows"),
+        ("", only(&twice), "\"aMount\" twice"),
+        ("", only("name = 'amount', kind.category.levels = ['0..37']"), other),
+        ("", only("name = 'amount', kind.numeric = { offset = 37.0, scale_log2 = -9 }"), other),
+        ("", only("name = 'amount', kind = 'weekday'"), "or not as"),
+        ("", only(&format!("name = 'amount', {number}")), "leaves out more than"),
+        ("", only(&format!("name = 'Fraud', {number}")), "the column \"Fraud\""),
+        ("", SCHEMA.replace("'shop'", "'rare'"), "\"channel\" twice, or not as"),
+        ("", SCHEMA.replace("['no'", "['rare', 'no'"), "not the target and classes"),
+        ("", SCHEMA.replace("'no'", "'never'"), "not the target and classes"),
+    ] {
+        let said = find_objection(&require_sealing(), &make_trees(settings, &schema));
+        assert!(said.contains("requires sealing") && said.contains(reason), "{reason}: {said}");
+    }
+}
+
+#[test]
+fn noise_lets_no_job_past_the_schema_file() {
+    let trees = |target: &str, range: &str| {
+        let column = format!("{{ name = 'amount', kind.numeric = {{ {range} }} }}");
+        format!("[boost.schema]\n{target}\ncolumns = [{column}]")
+    };
+    let (channel, whole) = ("target = 'channel'\nclasses = ['web', 'shop']", "min = 0, max = 1024");
+    for (table, fault) in [
+        (AMOUNTS.to_owned(), ""),
+        ("histogram = { column = 'fraud', levels = ['yes'] }".to_owned(), ""),
+        ("histogram = { column = 'name', levels = ['a'] }".to_owned(), "column \"name\""),
+        (trees(TARGET, whole), ""),
+        (trees(TARGET, "min = 36, max = 38"), "\"amount\" twice, or not as"),
+        (trees(channel, whole), "not the target"),
+    ] {
+        let said = find_objection(&require_sealing(), &make_job(&format!("{NOISE}\n{table}")));
+        assert!(said.contains(fault) && said.is_empty() == fault.is_empty(), "{table}: {said}");
+    }
+}
+
+#[tokio::test]
+async fn a_strict_party_sends_no_table_as_vectors() {
+    let (folder, job) = (tempfile::tempdir().unwrap(), make_job(SUM));
+    let is_rejected = async |owner: &OwnerRules, text: &str| {
+        let file = folder.path().join("rows.csv");
+        std::fs::write(&file, text).unwrap();
+        let source = DataSource::from(TableOrigin::File(file));
+        reject_table_as_vectors(owner, &job, &source).await.is_err()
+    };
+    let (table, vectors) = ("amount,channel,fraud\n1,2,0\n", "1,2,0\n");
+    assert!(!is_rejected(&OwnerRules::default(), table).await);
+    for mut owner in [
+        set_flags(|owner| owner.require_sealed = true),
+        set_flags(|owner| owner.minima.require_noise = true),
+        set_flags(|owner| owner.max_epsilon = Some(4.0)),
+    ] {
+        assert!(is_rejected(&owner, table).await && !is_rejected(&owner, vectors).await);
+        owner.schema = parse_schema(SCHEMA);
+        assert!(is_rejected(&owner, vectors).await);
+        owner.vector_kinds = vec![(&job.workload).into()];
+        assert!(!is_rejected(&owner, table).await);
+    }
+}
