@@ -8,11 +8,11 @@ use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    check_answered, check_counted, check_scored, check_trained, decline_job, describe_lost_rows,
-    find_reversed_labels,
+    JobEnd, OwnerRules, PartySettings, check_counted, decline_job, find_rules, find_table_fault,
+    load_store_key, pin_job_schema, run_to_end,
 };
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::party::{DataSource, PartyConfig, PartyData, PartyError, PaymentsPart};
+use quorate_client::party::{DataSource, PartyConfig, PartyError};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::store::StoreOptions;
 use quorate_client::table::TableOrigin;
@@ -48,15 +48,27 @@ struct ConnectionSettings {
     allow_repeats: bool,
     seen_alone: bool,
     patience: f64,
+    #[serde(default)]
+    store_key: Option<PathBuf>,
+    #[serde(default)]
+    key_command: Option<String>,
+    #[serde(default)]
+    rollback_guard: Option<PathBuf>,
+    #[serde(default)]
+    require_cosigned: bool,
 }
 
 impl ConnectionSettings {
-    async fn config(self, store: PathBuf) -> Result<PartyConfig, PartyError> {
+    async fn resolve(self, store: PathBuf) -> Result<PartySettings, PartyError> {
+        let key = load_store_key(self.store_key.as_deref(), self.key_command.as_deref())
+            .map_err(|error| PartyError::Config(format!("{error:#}")))?;
+        let how =
+            StoreOptions { key, witness: self.rollback_guard.clone(), ..StoreOptions::default() };
         let Self { name, aggregator, authorities, .. } = &self;
         let mut config = match (name, aggregator, authorities.as_slice()) {
             (Some(name), Some(aggregator), [_, ..]) => PartyConfig::new(name, aggregator, store)?,
             _ => {
-                let mut joined = PartyConfig::joined(store, &StoreOptions::default()).await?;
+                let mut joined = PartyConfig::joined(store, &how).await?;
                 if let Some(name) = name {
                     joined.name = Name::new(name)?;
                 }
@@ -67,16 +79,22 @@ impl ConnectionSettings {
         if !self.authorities.is_empty() {
             config.authorities = self.authorities;
         }
-        config.minima.k_min = self.min_k;
-        config.minima.colluders = self.min_colluders;
-        config.minima.require_noise = self.require_privacy;
-        config.max_epsilon = self.max_epsilon;
-        config.data_set = self.data_set.as_deref().map(Name::new).transpose()?;
-        config.allow_repeated_plaintexts = self.allow_repeats;
+        let mut rules = OwnerRules::default();
+        rules.minima.k_min = self.min_k;
+        rules.minima.colluders = self.min_colluders;
+        rules.minima.require_noise = self.require_privacy;
+        rules.max_epsilon = self.max_epsilon;
+        rules.data_set = self.data_set.as_deref().map(Name::new).transpose()?;
+        rules.allow_reuse = self.allow_repeats;
+        rules.seen_alone = self.seen_alone;
+        rules.require_sealed = self.require_sealed;
+        rules.max_sealed_trainings = self.max_sealed_trainings;
+        rules.require_verified = self.require_verified;
+        rules.require_cosigned = self.require_cosigned;
         config.patience = Duration::try_from_secs_f64(self.patience).map_err(|_| {
             PartyError::Config("the retry timeout must be a number of seconds".to_owned())
         })?;
-        Ok(config)
+        Ok(PartySettings { services: config, store: how, rules })
     }
 }
 
@@ -107,12 +125,10 @@ impl PyParty {
         let settings: ConnectionSettings =
             serde_json::from_str(settings).map_err(|error| misused(py, error))?;
         let waits = WaitCanceller::default();
-        let ConnectionSettings { seen_alone, require_sealed, require_verified, .. } = settings;
-        let most_trainings = settings.max_sealed_trainings;
         let connected = waits.wait(py, async {
-            let mut config = settings.config(store).await?;
+            let mut settings = settings.resolve(store).await?;
             if let Some(listener) = listener {
-                config = config.on_event(move |event| {
+                settings.services = settings.services.on_event(move |event| {
                     let event = serde_json::to_string(event).unwrap_or_default();
                     Python::attach(|py| {
                         if let Err(error) = listener.call1(py, (event,)) {
@@ -121,12 +137,7 @@ impl PyParty {
                     });
                 });
             }
-            let party = quorate_client::Party::connect(config).await?;
-            party.set_seen_alone(seen_alone);
-            party.require_sealed(require_sealed);
-            party.limit_sealed_trainings(most_trainings);
-            party.require_verified(require_verified);
-            Ok(party)
+            settings.connect().await
         })?;
         let party = connected.map_err(|error| of_party(py, &error))?;
         Ok(Self { party, waits })
@@ -231,15 +242,16 @@ impl PyParty {
         source.most_lost = lose.unwrap_or(source.most_lost);
         source.score = score.unwrap_or(source.score);
         let done = self.waits.wait(py, async {
-            if let Some(file) = schema {
-                let own = SchemaDocument::read(&file)?;
+            let own = schema.as_deref().map(SchemaDocument::read).transpose()?;
+            pin_job_schema(&self.party, job.into(), own);
+            let rules = find_rules(&self.party, &job.into());
+            if let Some(own) = rules.own_schema() {
                 source.own = own.file.own();
                 source.options = own.declare_zones(source.options);
-                self.party.pin_own_schema(own);
-                if let Some(why) = find_reversed_labels(source.clone(), &file).await? {
-                    decline_job(&self.party, job).await;
-                    return Err(PartyError::from(Rejection::new(Code::DataUnfit, why)).into());
-                }
+            }
+            if let Some(fault) = find_table_fault(source.clone(), &rules).await? {
+                decline_job(&self.party, job).await;
+                return Err(PartyError::from(Rejection::new(Code::DataUnfit, fault.text)).into());
             }
             take_part(&self.party, job, source, reasons).await
         })?;
@@ -268,23 +280,20 @@ async fn take_part(
     source: DataSource,
     with_reasons: bool,
 ) -> anyhow::Result<Value> {
-    let left = match party.bring(job.into(), source).await? {
-        PartyData::Rounds(trainer) => {
-            let (rows, lost) = (trainer.share_sealed_rows(), describe_lost_rows(&trainer));
-            let finished = party.run(job.into(), *trainer).await?;
-            // A job that has ended without its sum has no model.
-            is_done(&finished.outcome)?;
-            check_counted(party, job.into(), lost).await?;
+    let data = party.bring(job.into(), source).await?;
+    let end = run_to_end(party, job, data).await?;
+    // A job that has ended without its sum has no model.
+    is_done(end.outcome())?;
+    let left = match end {
+        JobEnd::Rounds { uncounted: Some(error), .. } => return Err(error.into()),
+        JobEnd::Rounds { finished, rows, .. } => {
             let model = party.model_document(job.into(), &finished).await?;
             let document = model.document(None)?;
             let count = move || rows.map(|rows| OwnCovers::count_blocks(&model, &rows));
             let covers = tokio::task::spawn_blocking(count).await?.transpose()?.flatten();
             json!({ "model": document, "covers": covers })
         }
-        PartyData::Columns(spec, table) if spec.trees().is_some() => {
-            let finished = party.run_vertical_trees(job.into(), table.clone()).await?;
-            is_done(&finished.outcome)?;
-            check_scored(&finished)?;
+        JobEnd::Trees(finished, _, table) => {
             let model = finished.part.document(&finished.manifest)?;
             let scored = finished.scored.iter().zip(&finished.scores);
             let scores: Vec<(usize, [f64; 1])> =
@@ -294,28 +303,15 @@ async fn take_part(
             party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores, "reasons": reasons })
         }
-        PartyData::Columns(spec, table) => {
-            let kept = table.clone();
-            let finished = party.run_vertical(job.into(), table).await?;
-            is_done(&finished.outcome)?;
-            check_trained(&finished)?;
-            let own = (&kept, finished.rows.as_slice());
+        JobEnd::Linear(finished, spec, table) => {
+            let own = (&table, finished.rows.as_slice());
             let manifest = party.manifest(job.into()).await?;
             let model = part::document(&manifest, &spec, party.name(), own, &finished.weights)?;
             let scores: Vec<(usize, Vec<f64>)> = finished.scored(&spec).collect();
             party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores })
         }
-        PartyData::Payments(part) => {
-            let ids: Vec<String> = match &part {
-                PaymentsPart::Network(task) => {
-                    task.payments.iter().map(|payment| payment.message_id.clone()).collect()
-                }
-                PaymentsPart::Bank(_) => Vec::new(),
-            };
-            let finished = party.run_payments(job.into(), part).await?;
-            is_done(&finished.outcome)?;
-            check_answered(party, job, &finished).await?;
+        JobEnd::Payments(finished, ids) => {
             let network = finished.network.as_ref();
             let scores = network.map(|network| {
                 let id = |row: &usize| ids.get(*row).cloned().unwrap_or_default();

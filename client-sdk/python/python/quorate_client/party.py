@@ -120,8 +120,12 @@ class Party:
     If the party has run `quorate join`, pass only the `store`. Otherwise also pass `name`, `aggregator` and
     `authorities`.
 
-    The other arguments define which jobs the party accepts. `min_k` is the minimum number of honest contributors to
-    a sum, in addition to `min_colluders` colluding ones. `max_epsilon` is the budget, which the store remembers.
+    `store_key`, `key_command` and `rollback_guard` open a protected store, as the flags of `quorate party` do. With
+    `cosigned="required"`, the party leaves a job unless a quorum of the parties cosigns the services' logs.
+
+    A decision that `quorate party decide` has stored binds this party, and these arguments can only tighten it. `min_k`
+    is the minimum number of honest contributors to a sum, in addition to `min_colluders` colluding ones. `max_epsilon`
+    is the budget, which a store without a decision remembers.
     With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
     `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
     trees or adds noise with an epsilon of at most 10. `max_sealed_trainings` limits the sealed trainings until the
@@ -158,7 +162,15 @@ class Party:
         seen_alone: bool | None = None,
         patience: float = 600.0,
         on_event: Listener | None = None,
+        store_key: _Folder | None = None,
+        key_command: str | None = None,
+        rollback_guard: _Folder | None = None,
+        cosigned: str = "optional",
     ) -> None:
+        if cosigned not in ("optional", "required"):
+            raise ValueError(f'cosigned is {cosigned!r}; write "optional" or "required"')
+        if store_key is not None and key_command is not None:
+            raise TypeError("give either store_key or key_command")
         self.store = Path(store).expanduser().resolve()
         if seen_alone is None:
             seen_alone = self.store.parent in _local_folders
@@ -178,6 +190,10 @@ class Party:
                 "allow_repeats": allow_repeats,
                 "seen_alone": seen_alone,
                 "patience": patience,
+                "store_key": _locate(store_key),
+                "key_command": key_command,
+                "rollback_guard": _locate(rollback_guard),
+                "require_cosigned": cosigned == "required",
             }
         )
         #: Its number among the parties of `local()`.
@@ -219,6 +235,10 @@ class Party:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def _locate(path: _Folder | None) -> str | None:
+    return None if path is None else str(Path(path).expanduser().absolute())
 
 
 def _digest(vector: Any, weight: int) -> bytes:

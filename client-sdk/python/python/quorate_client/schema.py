@@ -73,6 +73,7 @@ class Schema:
         positive: str | None = None,
         weight: str | None = None,
         numeric: Sequence[str] = (),
+        customer: str | None = None,
     ) -> Schema:
         """Infers a schema that you can share: ranges are rounded to powers of two, and rare values are omitted.
 
@@ -80,9 +81,11 @@ class Schema:
         that hold codes, `numeric` those that hold amounts or counts, and `ignore` those to omit.
         Columns that seem to identify people or accounts are omitted with a warning, unless `keep` names them.
         `positive` is the positive class. The default is the class that means fraud, default or yes, or else the
-        rarer one. `weight` is the column with the number of rows for which each row stands.
+        rarer one. `weight` is the column with the number of rows for which each row stands. `customer` is the
+        column that tells customers apart, so that the epsilon of private trees covers all rows of one.
         """
-        frame, ignored = to_frame(data), [*ignore, *([] if weight is None else [weight])]
+        frame = to_frame(data)
+        ignored = [*ignore, *(name for name in (weight, customer) if name is not None)]
         found = _core.infer(
             frame, target, list(identifiers), list(categorical), ignored, list(keep), list(numeric)
         )
@@ -94,7 +97,7 @@ class Schema:
             schema = tomllib.loads(_core.finding(json.dumps(schema), positive))
         if weight is not None:
             schema = tomllib.loads(_core.declare_weight(json.dumps(schema), frame, weight))
-        return cls(schema)
+        return cls(schema if customer is None else {"customer": customer} | schema)
 
     @classmethod
     def join(cls, *schemas: Schema, **named: Schema) -> Schema:
