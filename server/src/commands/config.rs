@@ -16,9 +16,8 @@ const ROLES: [&str; 3] = ["authority", "aggregator", "party"];
 /// The command that looks at a role by its settings, of which it needs a few.
 const DOCTOR: &str = "doctor";
 
-/// Protections that new settings files turn on. On the command line they stay off, so that existing scripts keep working.
-const SAFE_SETTINGS: [(&str, &str); 2] =
-    [("require-sealed", "true"), ("max-sealed-trainings", "10")];
+/// The protection that new settings files turn on. On the command line it stays off, so that existing scripts keep working.
+const SAFE_SETTING: &str = "sealed-until-decided";
 
 /// Puts the settings of `--config` into the command line.
 ///
@@ -61,7 +60,7 @@ pub(super) struct InitArgs {
     flags: Vec<OsString>,
 }
 
-/// Prints settings for `--config`: the given flags and the safe settings, and all others as comments.
+/// Prints settings for `--config`: the given flags and the safe setting, and all others as comments.
 pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
     let mut command = of_role(&args.role).no_binary_name(true).subcommand_negates_reqs(false);
     let names: Vec<_> = command.get_arguments().map(|arg| arg.get_id().clone()).collect();
@@ -79,11 +78,9 @@ pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
     for arg in flags(&command) {
         let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
         let name = arg.get_long().unwrap_or_default();
-        let safe = SAFE_SETTINGS.iter().find(|(key, _)| *key == name);
-        let (mark, value) = match (given(&matches, arg), safe) {
-            (Some(value), _) => ("", value),
-            (None, Some((_, value))) => ("", (*value).to_owned()),
-            (None, None) => ("# ", example(arg)),
+        let (mark, value) = match given(&matches, arg) {
+            Some(value) => ("", value),
+            None => (if name == SAFE_SETTING { "" } else { "# " }, example(arg)),
         };
         let _ = write!(text, "\n# {}\n{mark}{name} = {value}\n", help.replace('\n', "\n# "));
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::bail;
 use clap::Args;
 use quorate_client::api::{Checkup, Finding, Weight};
+use quorate_client::internal::Decision;
 use quorate_client::joining;
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::table_memory::list_copies;
@@ -223,13 +224,13 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
             "run the party with --store-key FILE or --key-command; `openssl rand -hex 32` generates a key",
         ));
     }
-    if consent::takes_any(dir) {
+    if consent::takes_any(dir) && Decision::peek(dir).await?.is_none() {
         findings.push(Finding::advice(
             "TAKES_ANY_JOB",
             "with --auto-join the party contributes its rows to every job that matches its columns, including \
              exact jobs that you have not reviewed",
-            "set limits (--allow-job, --allow-column, --allow-from, --allow-noised, --allow-monthly); any other \
-             job then waits for `quorate party approve`",
+            "run `quorate party decide`, or set limits (--allow-job, --allow-column, --allow-from, --allow-noised, \
+             --allow-monthly), outside which a job waits for `quorate party approve`",
         ));
     }
     for known in &services {

@@ -66,6 +66,11 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     // Only aggregators share a store, whatever the environment says.
     if owner != Some(StoreOwner::Party) {
         how = args.shared.with(how)?;
+    } else {
+        // A store that gets new keys may be a backup, or have lost its guard.
+        how.older = lines.iter().any(
+            |line| matches!(line, InvitationLine::Invitation(_, invitation) if invitation.epoch > 0),
+        );
     }
     let opened = match owner {
         Some(owner) => owner.open(&args.store, &how).await,

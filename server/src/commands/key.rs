@@ -11,7 +11,7 @@ use quorate_client::{joining, keys};
 use quorate_protocols::wire::Name;
 use quorate_runtime::identity::StoredIdentity;
 use quorate_runtime::internal::{StoreOwner, inspect_store};
-use quorate_runtime::store::{Store, StoreError, folder};
+use quorate_runtime::store::{Store, StoreError, StoreOptions, folder};
 use quorate_runtime::transport::Transport;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::{address, say_waits};
@@ -32,6 +32,9 @@ enum KeyAction {
     /// Stop the party first. The new keys are signed by the old ones, which are erased once every
     /// authority has confirmed; interrupted, the same command goes on with the same keys. When the
     /// party next starts, it burns its open labels and joins its jobs again with the new keys.
+    ///
+    /// The command also takes up a backup, and a store whose rollback guard is lost. Their budgets
+    /// are then closed, and their tables count as changed.
     Rotate {
         /// Folder of the party's store.
         #[arg(long, value_name = "DIR")]
@@ -70,8 +73,8 @@ enum KeyAction {
 pub(super) async fn run(args: KeyArgs) -> anyhow::Result<()> {
     match args.action {
         KeyAction::Rotate { store, authorities, patience, store_args } => {
-            let (store, name) =
-                stopped(&store, StoreOwner::Party.open(&store, &store_args.options()?)).await?;
+            let how = StoreOptions { older: true, ..store_args.options()? };
+            let (store, name) = stopped(&store, StoreOwner::Party.open(&store, &how)).await?;
             let Some(name) = name else {
                 say!(
                     "this store has no keys enrolled at any authority, so there are none to replace"

@@ -117,7 +117,7 @@ enum Command {
     /// Join services with the invitations from their operators.
     Join(join::JoinArgs),
     /// Take part in a job with the data in a file.
-    Party(party::PartyArgs),
+    Party(Box<party::PartyArgs>),
     /// Run one bank's month, for cron: check the export, take part in the month's training, and replace the model in use.
     ///
     /// The current folder holds the export, the bank's schema.toml and its party.toml. With exit status 0, live.json is this
@@ -216,7 +216,7 @@ async fn dispatch(Cli { global, command }: Cli) -> anyhow::Result<()> {
     match command {
         Command::Authority(args) => quorate_authority::commands::run(args).await,
         Command::Aggregator(args) => aggregator::run(args).await,
-        Command::Party(args) => party::run(args).await,
+        Command::Party(args) => party::run(*args).await,
         Command::Month(args) => party::month::run(*args, global).await,
         Command::Invite(args) => invite::run(args).await,
         Command::Join(args) => join::run(args).await,

@@ -83,6 +83,10 @@ pub(super) struct ColumnFlags {
     /// kept. It is no feature.
     #[arg(long, value_name = "COLUMN", requires = "target")]
     weight: Option<String>,
+    /// Column that tells customers apart. It is no feature, and the epsilon of private trees then
+    /// covers all rows of a customer.
+    #[arg(long, value_name = "COLUMN", requires = "target")]
+    pub(super) customer: Option<String>,
     /// Columns that hold category codes rather than amounts.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     categorical: Vec<String>,
@@ -116,8 +120,8 @@ pub(super) fn infer(
     identifiers: &[String],
     flags: &ColumnFlags,
 ) -> anyhow::Result<InferredSchema> {
-    let ColumnFlags { positive, weight, categorical, numeric, ignore, keep } = flags;
-    let ignored = ignore.iter().chain(weight).cloned().collect();
+    let ColumnFlags { positive, weight, customer, categorical, numeric, ignore, keep } = flags;
+    let ignored = ignore.iter().chain(weight).chain(customer).cloned().collect();
     let hints = Hints { categorical: categorical.clone(), ignored };
     let options = PartySchema::prepare_reading(options, target, identifiers, &hints);
     let mut table = Table::read_with(file, &options)?;
@@ -127,6 +131,7 @@ pub(super) fn infer(
         schema.file = schema.file.finding(positive)?;
     }
     weight.iter().try_for_each(|name| schema.declare_weight(&table, name))?;
+    customer.iter().try_for_each(|name| schema.declare_customer(&table, name))?;
     Ok(InferredSchema {
         warnings: table.notes().iter().map(Remark::warning).chain(report.remarks).collect(),
         omissions: report.omitted.iter().map(OmittedColumn::to_remark).collect(),

@@ -2,12 +2,13 @@
 
 use quorate_tests::testbed::{Testbed, wait_until};
 
-use super::sealed_models::{BANKS, assert_says, create, run_loudly, start};
+use super::sealed_models::{BANKS, SAFE_SETTING, assert_says, create, run_loudly, start};
 use super::tables::run_script;
 
-const TRAIN: &str = "--train s.toml --parties 3";
+const LIMITED: &str = "\nrequire-sealed = true\nmax-sealed-trainings = 2\n";
+pub(super) const TRAIN: &str = "--train s.toml --parties 3";
 /// One round of trees, which has few leaves.
-const SHORT: &str = "--rounds 2 --depth 1";
+pub(super) const SHORT: &str = "--rounds 2 --depth 1";
 
 pub(super) fn train(world: &mut Testbed, job: &str) {
     for name in BANKS {
@@ -17,12 +18,12 @@ pub(super) fn train(world: &mut Testbed, job: &str) {
 }
 
 /// Returns the command by which the first bank checks a new job.
-fn check_new(world: &Testbed, flags: &str) -> String {
+pub(super) fn check_new(world: &Testbed, flags: &str) -> String {
     format!("party --config bank-0.toml --check --job {}", create(world, flags))
 }
 
 /// Replaces a setting of the first bank.
-fn change_setting(world: &Testbed, from: &str, to: &str) {
+pub(super) fn change_setting(world: &Testbed, from: &str, to: &str) {
     let settings = std::fs::read_to_string(world.path("bank-0.toml")).unwrap();
     assert!(settings.contains(from), "{settings}");
     world.write("bank-0.toml", &settings.replace(from, to));
@@ -37,7 +38,7 @@ fn add_rows(world: &Testbed, name: &str, rows: std::ops::Range<usize>) {
 #[test]
 fn a_bank_limits_its_trainings_until_its_table_changes_much() {
     let mut world = start();
-    change_setting(&world, "max-sealed-trainings = 10", "max-sealed-trainings = 2");
+    change_setting(&world, SAFE_SETTING, LIMITED);
     let (short, limit) = (format!("{TRAIN} {SHORT}"), "--max-sealed-trainings is 2");
 
     // The others never come, so this attempt opens nothing.
@@ -75,8 +76,7 @@ fn a_bank_limits_its_trainings_until_its_table_changes_much() {
     // A return to the earlier table is no change, and without a limit the bank only warns.
     world.write("bank-0.csv", &old);
     assert_says(&world.fail(&check_new(&world, &short)), &["has had 3 sealed", limit]);
-    change_setting(&world, "max-sealed-trainings = 2", "");
-    change_setting(&world, "require-sealed = true", "");
+    change_setting(&world, LIMITED, "\n");
     let warning = "set --max-sealed-trainings 10";
     let [few, many] = [1400, 1401].map(|trees| format!("{TRAIN} --rounds {trees}"));
     assert!(!run_loudly(&world, &check_new(&world, &few)).contains(warning));
@@ -90,7 +90,7 @@ fn a_bank_limits_its_trainings_until_its_table_changes_much() {
 #[test]
 fn a_bank_counts_the_trainings_of_each_month_in_its_window() {
     let mut world = start();
-    change_setting(&world, "max-sealed-trainings = 10", "max-sealed-trainings = 2");
+    change_setting(&world, SAFE_SETTING, LIMITED);
     let short = format!("{TRAIN} {SHORT}");
     let export = |world: &Testbed, months: &[usize]| {
         for (bank, name) in BANKS.into_iter().enumerate() {
@@ -125,6 +125,7 @@ fn a_bank_counts_the_trainings_of_each_month_in_its_window() {
 #[test]
 fn a_bank_and_the_creator_are_warned_of_exact_splits() {
     let world = start();
+    change_setting(&world, SAFE_SETTING, LIMITED);
     let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
     let head = "format = 2\ntitle = 'old'\nmax_parties = 3\nquorum = 3";
     for (trees, is_warned) in [("edition = 6", true), ("", false)] {
@@ -149,7 +150,8 @@ fn a_bank_with_a_limit_finishes_a_training_without_noise_but_joins_no_other() {
     assert_says(&run_loudly(&world, "job create old.toml"), &[risk, advice]);
     for name in BANKS {
         let settings = std::fs::read_to_string(world.path(&format!("{name}.toml"))).unwrap();
-        world.write("lax.toml", &settings.replace("max-sealed-trainings = 10", ""));
+        world.write(&format!("{name}.toml"), &settings.replace(SAFE_SETTING, LIMITED));
+        world.write("lax.toml", &settings.replace(SAFE_SETTING, "\nrequire-sealed = true\n"));
         world.start("lax", &format!("party --config lax.toml --job {job}"));
         wait_until("the warning", || world.log("lax").contains(risk));
         world.kill("lax");
@@ -167,27 +169,10 @@ fn noise_lets_no_job_past_the_schema_file_or_into_single_rows() {
     let mut world = start();
     let head = "format = 2\ntitle = 'noisy'\nmax_parties = 3\nquorum = 3";
     let privacy = "privacy = { data_set = 'd', epsilon = 1.0 }";
-    let trees = |target: &str, range: &str| {
-        let column = format!("{{ name = 'amount', kind.numeric = {{ {range} }} }}");
-        format!("[boost.schema]\n{target}\ncolumns = [{column}]")
-    };
-    let (fraud, whole) = ("target = 'fraud'\nclasses = ['no', 'yes']", "min = 0, max = 1024");
-    let channel = "target = 'channel'\nclasses = ['web', 'shop']";
-    for (table, fault) in [
-        ("histogram = { column = 'amount', edges = [100, 500] }".to_owned(), None),
-        ("histogram = { column = 'fraud', levels = ['yes'] }".to_owned(), None),
-        ("histogram = { column = 'name', levels = ['a'] }".to_owned(), Some("column \"name\"")),
-        (trees(fraud, whole), None),
-        (trees(fraud, "min = 36, max = 38"), Some("\"amount\" twice, or not as")),
-        (trees(channel, whole), Some("not the target")),
-    ] {
-        world.write("noisy.toml", &format!("{head}\n{privacy}\n{table}"));
-        let check = check_new(&world, "noisy.toml") + " --schema s.toml";
-        match fault {
-            None => drop(world.run(&check)),
-            Some(fault) => assert_says(&world.fail(&check), &["requires sealing", fault]),
-        }
-    }
+    let names = "histogram = { column = 'name', levels = ['a'] }";
+    world.write("noisy.toml", &format!("{head}\n{privacy}\n{names}"));
+    let refused = world.fail(&(check_new(&world, "noisy.toml") + " --schema s.toml"));
+    assert_says(&refused, &["requires sealing", "column \"name\""]);
 
     let privacy = "privacy = { data_set = 'd', epsilon = 1.0, clip = 0.001 }";
     world.write("sum.toml", &format!("{head}\n{privacy}\nsum = {{ dim = 3, max_abs = 1000 }}"));

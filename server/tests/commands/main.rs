@@ -15,6 +15,7 @@ mod bound;
 mod budget;
 mod console;
 mod crash;
+mod decisions;
 mod demo;
 mod external;
 mod files;

@@ -6,12 +6,22 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_tests::testbed::Testbed;
 use serde_json::Value;
 
-use super::sealed_models::{self, assert_says, create};
+use super::sealed_models::{self, SAFE_SETTING, assert_says, create};
 use super::tables::run_script;
 
 const BANKS: u64 = 5;
-const WINDOW: u64 = 6;
+const WINDOW: u64 = 3;
 const HEADER: &str = "id,date,amount,age,merchant,fraud\n";
+
+/// What the banks decide, and what the analyst adds to each job.
+struct Level {
+    decision: &'static str,
+    job: &'static str,
+}
+
+const SEALED: Level = Level { decision: "--sealed", job: "" };
+/// Three such jobs cost epsilon 4.
+const PRIVATE: Level = Level { decision: "--private 4", job: "--epsilon 2.18" };
 
 /// Returns a bank's payments of one month. A stolen card gives ten frauds on one day.
 fn draw_month(bank: u64, month: u64) -> String {
@@ -54,21 +64,22 @@ fn export(world: &Testbed, bank: u64, month: u64) {
     }
 }
 
-/// Returns the analyst's loop as the manual has it, for fewer banks and so many trees.
-fn read_analyst_loop(trees: u32) -> String {
+/// Returns the analyst's loop as the manual has it, for fewer banks and with more flags.
+fn read_analyst_loop(flags: &str) -> String {
     let (_, rest) = include_str!("../../../docs/changes.md").split_once("```\nexec 9>").unwrap();
     let (script, _) = rest.split_once("```").unwrap();
     format!("exec 9>{script}")
         .replace("6 5 4", "5")
-        .replace("--parties", &format!("--rounds {trees} --parties"))
+        .replace("--parties", &format!("{flags} --parties"))
 }
 
 /// Runs one month for each number of trees. Returns the world, and the messages of the months that
 /// stopped.
-fn run_months(trees: &[u32]) -> (Testbed, Vec<String>) {
+fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
     let world = sealed_models::start();
     let (folder, aggregator) = (world.path(""), world.aggregator_url.clone().unwrap());
     let settings = std::fs::read_to_string(world.path("bank-0.toml")).unwrap();
+    let settings = settings.replace(SAFE_SETTING, level.map_or(SAFE_SETTING, |_| "\n"));
     for bank in 0..BANKS {
         std::fs::create_dir(world.path(&bank.to_string())).unwrap();
         world.write(
@@ -80,6 +91,12 @@ fn run_months(trees: &[u32]) -> (Testbed, Vec<String>) {
             &format!("{bank}/schema.toml"),
             &world.run("schema infer first.csv --target fraud"),
         );
+        if let Some(Level { decision, .. }) = level {
+            world.run(&format!(
+                "party decide --store {bank}/bank-{bank} --schema {bank}/schema.toml {decision} \
+                 --date date --window {WINDOW}"
+            ));
+        }
     }
     run_script("quorate schema check ?/schema.toml >schema.toml", &folder);
     world.run(&format!(
@@ -98,7 +115,7 @@ fn run_months(trees: &[u32]) -> (Testbed, Vec<String>) {
             ({}) >analyst.log 2>&1 || tail -n 1 analyst.log
             wait",
             env!("CARGO_MANIFEST_DIR"),
-            read_analyst_loop(trees)
+            read_analyst_loop(&format!("--rounds {trees} {}", level.map_or("", |own| own.job)))
         );
         stopped.extend(
             run_script(&script, &folder).0.lines().map(|line| format!("month {month}: {line}")),
@@ -114,7 +131,7 @@ fn run_months(trees: &[u32]) -> (Testbed, Vec<String>) {
 
 #[test]
 fn a_window_trains_without_a_person_and_its_noise_is_charged_to_each_month() {
-    let (world, stopped) = run_months(&[8, 8]);
+    let (world, stopped) = run_months(&[8, 8], None);
     assert_eq!(stopped, [""; 0]);
     let evaluation = "--evaluate 0/live.json --parties 5 --epsilon 4 --title check --if-missing";
     let job = create(&world, evaluation);
@@ -154,7 +171,29 @@ fn a_window_trains_without_a_person_and_its_noise_is_charged_to_each_month() {
 }
 
 #[test]
+fn a_private_bank_charges_each_month_of_its_window() {
+    let (world, stopped) = run_months(&[2, 2], Some(&PRIVATE));
+    assert_eq!(stopped, [""; 0]);
+    let budget = world.run("party budget --store 1/bank-1 --json");
+    let spent = serde_json::from_str::<Value>(&budget).unwrap()["spent"].clone();
+    let spent = spent.as_array().unwrap().iter();
+    let spent =
+        spent.map(|own| (own["data_set"].as_str().unwrap(), own["rounds"].as_u64().unwrap()));
+    let spent = Vec::from_iter(spent);
+    let once = spent[0].1;
+    let expected =
+        [("2025-11", once), ("2025-12", 2 * once), ("2026-01", 2 * once), ("2026-02", once)];
+    assert_eq!(spent, expected);
+}
+
+#[test]
 #[ignore = "takes minutes; `make soak` runs it"]
-fn twelve_months_need_no_person() {
-    assert_eq!(run_months(&[40; 12]).1, [""; 0]);
+fn twelve_sealed_months_need_no_person() {
+    assert_eq!(run_months(&[40; 12], Some(&SEALED)).1, [""; 0]);
+}
+
+#[test]
+#[ignore = "takes minutes; `make soak` runs it"]
+fn twelve_private_months_need_no_person() {
+    assert_eq!(run_months(&[12; 12], Some(&PRIVATE)).1, [""; 0]);
 }

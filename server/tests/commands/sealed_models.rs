@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::PROGRAM;
 
 pub(super) const BANKS: [&str; 3] = ["bank-0", "bank-1", "bank-2"];
+pub(super) const SAFE_SETTING: &str = "\nsealed-until-decided = true\n";
 const REJECTION: &str = "MANIFEST_BELOW_MINIMA: this party requires sealing";
 const EXACT_WARNING: &str = "these trees are not sealed";
 
@@ -26,7 +27,7 @@ pub(super) fn start() -> Testbed {
             "init party --name {name} --store {name} --data {name}.csv --model {name}.json --authority {first} \
              --authority {second}"
         ));
-        assert_says(&settings, &["\nrequire-sealed = true\n", "\nmax-sealed-trainings = 10\n"]);
+        assert_says(&settings, &[SAFE_SETTING]);
         world.write(&format!("{name}.toml"), &settings);
     }
     world.write("s.toml", &world.run("schema infer bank-0.csv --target fraud"));
@@ -146,7 +147,7 @@ fn a_bank_that_requires_sealing_stays_out_of_exact_jobs() {
 
     // Without the requirement a bank joins with a warning, and with it the bank does not resume.
     let strict = std::fs::read_to_string(world.path("bank-1.toml")).unwrap();
-    world.write("lax.toml", &strict.replace("require-sealed = true", "require-sealed = false"));
+    world.write("lax.toml", &strict.replace(SAFE_SETTING, "\n"));
     let checked = world.run(&format!("party --config lax.toml --job {job} --check"));
     assert_says(&checked, &[EXACT_WARNING]);
     world.start("lax", &format!("party --config lax.toml --job {job}"));
@@ -186,55 +187,9 @@ fn a_bank_that_requires_sealing_lets_no_creator_aim_at_one_row() {
     world.write("aimed.toml", aimed);
     let check =
         format!("party --config bank-0.toml --job {} --check", create(&world, "aimed.toml"));
-    let pinned = |check: &str| world.fail(&format!("{check} --schema s.toml"));
-    assert_says(&pinned(&check), &[REJECTION, "not the target and classes"]);
+    let refused = world.fail(&format!("{check} --schema s.toml"));
+    assert_says(&refused, &[REJECTION, "not the target and classes"]);
     assert_says(&world.fail(&check), &["earlier jobs on data set default counted"]);
-
-    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
-    let yes_no = "target = 'fraud'\nclasses = ['no', 'yes']\ncolumns";
-    let numeric = "kind = { numeric = { offset = 0.0, scale_log2 = 10 } }";
-    for (settings, schema, reason) in [
-        ("subsample = 0.5", schema.clone(), "subsample is 0.5"),
-        ("colsample = 0.01", schema.clone(), "colsample is 0.01"),
-        ("max_step = 0.001", schema.clone(), "max_step is 0.001"),
-        ("sketch = false", schema.clone(), "sketch = true"),
-        (
-            "",
-            format!(
-                "{yes_no} = [{{ name = 'amount', {numeric} }}, {{ name = 'aMount', {numeric} }}]"
-            ),
-            "\"aMount\" twice",
-        ),
-        (
-            "",
-            format!("{yes_no} = [{{ name = 'amount', kind.category.levels = ['0..37'] }}]"),
-            "\"amount\" twice, or not as",
-        ),
-        (
-            "",
-            format!(
-                "{yes_no} = [{{ name = 'amount', kind.numeric = {{ offset = 37.0, scale_log2 = -9 }} }}]"
-            ),
-            "\"amount\" twice, or not as",
-        ),
-        ("", format!("{yes_no} = [{{ name = 'amount', {numeric} }}]"), "leaves out more than"),
-        (
-            "",
-            schema.replace("[\"no\"", "[\"rare\", \"no\"").replace("positive", "# positive"),
-            "not the target and classes",
-        ),
-        ("", format!("{yes_no} = [{{ name = 'amount', kind = 'weekday' }}]"), "or not as"),
-        ("", schema.replace("\"shop\"", "\"rare\""), "\"channel\" twice, or not as"),
-        ("class_weights = [0.001, 1.0]", schema.clone(), "magnify single rows"),
-        ("", schema.replace("\"no\"", "\"never\""), "not the target and classes"),
-        ("", format!("{yes_no} = [{{ name = 'Fraud', {numeric} }}]"), "the column \"Fraud\""),
-    ] {
-        let head = "format = 2\ntitle = 'aimed'\nmax_parties = 3\nquorum = 3\n[boost]";
-        world.write("aimed.toml", &format!("{head}\n{settings}\n[boost.schema]\n{schema}"));
-        let check =
-            format!("party --config bank-0.toml --job {} --check", create(&world, "aimed.toml"));
-        assert_says(&pinned(&check), &[REJECTION, reason]);
-    }
 }
 
 #[test]

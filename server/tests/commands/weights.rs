@@ -53,7 +53,7 @@ fn weights_dates_and_amounts_work_from_the_schema_to_the_alerts() {
     // A bank that has trained with the weights, or lacks them, may evaluate the model. Another must declare them.
     let job = create(&world, "--evaluate bank-0.json --parties 3");
     let settings = std::fs::read_to_string(world.path("bank-0.toml")).unwrap();
-    let settings = settings.replace("require-sealed = true", "");
+    let settings = settings.replace(super::sealed_models::SAFE_SETTING, "\n");
     world.write("old.toml", &settings);
     world.write("new.toml", &settings.replace("\"bank-0\"", "\"bank-9\""));
     world.write("plain.csv", "date,amount,fraud\n2026-06-01,900,yes\n2026-06-02,100,no\n");

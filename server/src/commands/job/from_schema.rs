@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::JobSpec;
-use quorate_client::internal::{JobDraft, Remark};
+use quorate_client::internal::{JobDraft, Remark, is_month};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::boost::with_real_target;
 use quorate_client::learn::continued::continued;
@@ -58,7 +58,8 @@ pub(in crate::commands) struct JobFlags {
     #[arg(long, requires = "train")]
     tune: bool,
     /// Name under which the authorities track the budget (with --epsilon). The default is that of the
-    /// earlier model with --from, or else `default`.
+    /// earlier model with --from, or else `default`. A month at the start of --title, such as 2026-06,
+    /// replaces `default` and earlier months.
     #[arg(long, value_name = "NAME", requires = "epsilon", value_parser = parse_name)]
     data_set: Option<Name>,
     /// Title of the job.
@@ -90,7 +91,11 @@ impl JobFlags {
             "--epsilon does not apply to this model; use --model boost, or a job file with [train.steps] and [privacy]"
         );
         let inherited = earlier.and_then(|model| Some(&model.noise.as_ref()?.data_set));
-        let data_set = self.data_set.as_ref().or(inherited).map_or("default", Name::as_str);
+        let usual = inherited.map_or("default", Name::as_str);
+        let month =
+            self.title.as_ref().and_then(|title| title.get(..7)).filter(|own| is_month(own));
+        let usual = month.filter(|_| usual == "default" || is_month(usual)).unwrap_or(usual);
+        let data_set = self.data_set.as_ref().map_or(usual, Name::as_str);
         let table = serde_json::json!({ "epsilon": epsilon, "data_set": data_set });
         (draft.privacy, draft.format) = (Some(serde_json::from_value(table)?), Some(2));
         Ok(())

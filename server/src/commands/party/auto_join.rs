@@ -5,13 +5,12 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use anyhow::{anyhow, bail};
+use anyhow::bail;
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
-use quorate_client::internal::{WorseModel, list_table_files};
+use quorate_client::internal::{WorseModel, check_columns, list_table_files};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::policy::Unit;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::workload::Purpose;
 
@@ -41,7 +40,7 @@ pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<(
         consent,
         news: &news,
         changed: None,
-        reversed: None,
+        fault: None,
         fits: BTreeMap::new(),
         suitable: BTreeMap::new(),
     });
@@ -139,7 +138,7 @@ struct Search<'a> {
     /// When the party's table and its schema file were written, as of the last look.
     changed: Option<Vec<(PathBuf, Option<SystemTime>)>>,
     /// Why the party joins no job until one of them changes.
-    reversed: Option<String>,
+    fault: Option<String>,
     /// Jobs that were looked into, and whether the party can take part.
     fits: BTreeMap<Hex32, bool>,
     /// Jobs that fit the party's file and limits. Only the owner's consent to them can still change.
@@ -206,13 +205,13 @@ impl Search<'_> {
         let changed =
             Some(files.into_iter().flatten().flat_map(|file| list_table_files(file)).collect());
         if changed != self.changed {
-            // A party that takes one job has checked its labels before it connected.
+            // A party that takes one job has checked its table before it connected.
             if self.args.keep_running || self.changed.is_some() {
-                let found = self.args.find_reversed_labels().await;
+                let found = self.args.find_table_fault().await.map(|own| Some(own?.text));
                 // A schema file may be half written.
-                self.reversed = found.unwrap_or_else(|error| Some(format!("{error:#}")));
+                self.fault = found.unwrap_or_else(|error| Some(format!("{error:#}")));
             }
-            match self.reversed.clone() {
+            match self.fault.clone() {
                 Some(why) if !self.args.keep_running => bail!(why),
                 Some(detail) => self.party.report(&PartyEvent::DataNote { detail }),
                 None => {}
@@ -222,7 +221,7 @@ impl Search<'_> {
             self.fits.clear();
             self.suitable.clear();
         }
-        if self.reversed.is_some() {
+        if self.fault.is_some() {
             return Ok(Vec::new());
         }
         let ended = std::mem::take(&mut self.news.lock().1);
@@ -300,11 +299,7 @@ impl Search<'_> {
         let accepted = if is_joined { Ok(()) } else { self.party.may_join(&manifest).await };
         // What others see of this choice depends on the names of the columns, and on nothing else in the file.
         let fit = match accepted {
-            Ok(()) if self.opens_rows(&manifest) => Err(anyhow!(
-                "it would sum single rows of your file, which --require-sealed forbids; if the file holds vectors, allow this \
-                 kind of job with --allow-job"
-            )),
-            Ok(()) => self.args.source()?.has_columns(self.party.name(), &manifest).await,
+            Ok(()) => check_columns(self.party, &manifest, self.args.source()?).await,
             Err(rejection) => Err(rejection.into()),
         };
         if let Err(error) = fit {
@@ -313,16 +308,6 @@ impl Search<'_> {
         }
         self.suitable.insert(status.job, manifest);
         self.ask(status)
-    }
-
-    /// Returns whether a job of vectors would get around `--require-sealed`: it reads row r of a numeric table in round r.
-    fn opens_rows(&self, manifest: &Manifest) -> bool {
-        // With the unit `record`, nothing holds a vector to the declared norm.
-        let is_clipped = manifest.privacy.noise().is_some_and(|noise| noise.unit == Unit::Party);
-        self.args.require_sealed
-            && manifest.workload.vector_len().is_some()
-            && !(is_clipped && manifest.hides_records())
-            && !self.args.allowed.names_kind(manifest)
     }
 
     /// Whether the owner agrees to a job, as far as there is a word.

@@ -4,11 +4,12 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use clap::Args;
+use quorate_client::internal::{Decision, is_month, name_month};
 use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Accountant;
-use quorate_runtime::internal::{fix_limit, has_lost_trainings, list_limits};
+use quorate_runtime::internal::{find_restore_time, fix_limit, has_lost_trainings, list_limits};
 use quorate_service::say;
 
 use super::super::key::{inspect, open};
@@ -20,6 +21,7 @@ pub(super) struct BudgetArgs {
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     /// New limit on the total epsilon of the data set, at delta 1e-6. Until it is set, jobs with `format = 2` stop at 10.
+    /// It cannot exceed the limit of `quorate party decide`.
     #[arg(long, value_name = "EPSILON")]
     limit: Option<f64>,
     /// Data set whose limit is set, as in `quorate party --data-set`.
@@ -38,6 +40,7 @@ pub(super) struct BudgetArgs {
 pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     let BudgetArgs { store, limit, data_set, delta, json, store_args } = args;
     ensure!(delta > 0.0 && delta <= 0.5, "delta is {delta}; it must be positive and at most 0.5");
+    let decision = Decision::peek(&store).await?;
     let (store, name) = match limit {
         Some(_) => open(store, &store_args).await?,
         None => inspect(store, &store_args).await?,
@@ -45,14 +48,24 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     if let Some(limit) = limit {
         ensure!(limit.is_finite() && limit >= 0.0, "--limit is {limit}; it must be at least 0");
         let data_set = Name::new(data_set.as_deref().unwrap_or(DEFAULT_DATA_SET))?;
+        decision.iter().try_for_each(|own| check_tightening(own, &data_set, limit))?;
         fix_limit(&store, &data_set, limit).await?;
     }
     let (spent, mut limits) = (Accountant::spent(&store, delta).await?, list_limits(&store).await?);
-    if has_lost_trainings(&store, DEFAULT_DATA_SET).await? {
+    let restored = find_restore_time(&store).await?;
+    let is_monthly = decision.as_ref().is_some_and(|own| own.months.is_some());
+    if !is_monthly && has_lost_trainings(&store, DEFAULT_DATA_SET).await? {
         limits.entry(DEFAULT_DATA_SET.to_owned()).or_insert(0.0);
     }
+    let decided = decision.map(|own| own.level.epsilon());
+    limits.values_mut().for_each(|own| *own = own.min(decided.unwrap_or(*own)));
     if json {
-        say!("{}", serde_json::json!({ "party": name, "spent": spent, "limits": limits }));
+        let mut shown = serde_json::json!({ "party": name, "spent": spent, "limits": limits });
+        decided.into_iter().for_each(|limit| shown["decided_limit"] = limit.into());
+        if restored.is_some() {
+            shown["restored"] = true.into();
+        }
+        say!("{shown}");
         return Ok(());
     }
     if spent.is_empty() {
@@ -66,6 +79,35 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     }
     for (data_set, limit) in limits {
         say!("{data_set}: the limit is epsilon {limit}");
+    }
+    decided.into_iter().for_each(|limit| say!("the decided limit is epsilon {limit}"));
+    if let Some(at_ms) = restored {
+        let months = at_ms.filter(|_| is_monthly).map(|at| format!(" up to {}", name_month(at)));
+        say!(
+            "this store was restored, and may lack jobs; its budgets{} are closed, unless --limit \
+             has reopened them",
+            months.unwrap_or_default()
+        );
+    }
+    Ok(())
+}
+
+/// Rejects a limit that would have no effect under a decision.
+fn check_tightening(decision: &Decision, data_set: &Name, limit: f64) -> anyhow::Result<()> {
+    let decided = decision.level.epsilon();
+    ensure!(
+        limit <= decided,
+        "--limit is {limit}, but the decided limit is {decided}; raise that with `quorate party decide`"
+    );
+    match decision.months {
+        Some(_) => ensure!(
+            is_month(data_set.as_str()),
+            "this party has a budget for each month; name one, as in --data-set 2026-06"
+        ),
+        None => ensure!(
+            data_set.as_str() == DEFAULT_DATA_SET,
+            "all rows of this party share one budget; omit --data-set"
+        ),
     }
     Ok(())
 }

@@ -62,11 +62,6 @@ fn kind(text: &str) -> Result<WorkloadKind, String> {
 }
 
 impl Allowed {
-    /// Returns whether the owner has named the kind of this job.
-    pub(super) fn names_kind(&self, manifest: &Manifest) -> bool {
-        self.allow_job.contains(&WorkloadKind::from(&manifest.workload))
-    }
-
     pub(super) fn list_kinds(&self) -> Vec<WorkloadKind> {
         self.allow_job.clone()
     }

@@ -5,6 +5,7 @@ mod auto_join;
 pub(super) mod budget;
 pub(super) mod consent;
 mod copies;
+mod decide;
 mod described;
 mod exposed;
 mod health;
@@ -18,21 +19,21 @@ mod throttle;
 mod trees;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
-use quorate_client::internal::RowBlocks;
 use quorate_client::internal::{
-    Remark, RemarkKind, SavedModel, TableFinding, WorseModel, blame_unread_column, check_answered,
-    check_counted, check_trained, decline_job, describe_lost_rows, find_export_faults,
-    find_reversed_labels, inspect_table, list_findings, read_table, save_model, write_beside,
+    Decision, JobEnd, OwnerRules, PartySettings, Remark, RemarkKind, RowBlocks, SavedModel,
+    TableFault, TableFinding, WorseModel, decline_job, find_export_faults, find_table_fault,
+    inspect_table, list_findings, read_table, run_to_end, save_model, write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyError,
-    PartyEvent, PaymentsPart, VerticalFinished,
+    PartyEvent, VerticalFinished,
 };
 use quorate_client::ports::compute;
 use quorate_client::result_file::{replace_file, write_result};
@@ -40,7 +41,7 @@ use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{Table, TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
-use quorate_protocols::job::{AcceptanceMinimums, Outcome};
+use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::VerticalSpec;
@@ -98,6 +99,11 @@ impl PartyArgs {
 
 #[derive(Debug, Subcommand)]
 enum PartyAction {
+    /// Store which jobs may read this party's rows, or print the decision.
+    ///
+    /// The decision binds every later run, also from Python and Rust. Flags can only tighten it.
+    /// Settings that you omit stay as they are. Stop the party before you change one.
+    Decide(decide::DecideArgs),
     /// Print what jobs have spent of this party's privacy budgets, or set a budget's limit.
     Budget(budget::BudgetArgs),
     /// Show what the jobs that wait for approval would reveal, and approve one.
@@ -255,6 +261,12 @@ struct Participation {
     /// --model.
     #[arg(long, requires = "job")]
     check: bool,
+    /// Rules of `quorate party decide --sealed`, for as long as the store has no decision. The limit
+    /// then counts as --max-sealed-trainings does.
+    #[arg(long)]
+    sealed_until_decided: bool,
+    #[arg(skip)]
+    decision: Option<Decision>,
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless
     /// --max-epsilon allows more.
     #[arg(long)]
@@ -278,13 +290,13 @@ struct Participation {
     require_verified: bool,
     /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a
     /// limit from `party budget --limit`. While the flag is given, the party also rejects jobs
-    /// without noise.
+    /// without noise. With --require-sealed, a job pays for the noise that holds against all other
+    /// parties.
     #[arg(long, value_name = "EPSILON")]
     max_epsilon: Option<f64>,
-    /// Name of the data set that the rows belong to, such as a month. Each data set has its own
-    /// privacy budget, and the differencing guard compares only tables of one data set. By default
-    /// all data belongs to one data set. With a name such as 2026-06, a job with noise also charges
-    /// the other months that the table holds.
+    /// Name of the data set that the rows belong to, such as the month 2026-06. The differencing
+    /// guard compares only tables of one data set. Unless the store has a decision, each data set
+    /// has its own privacy budget, and a month's job also charges the other months in its table.
     #[arg(long, value_name = "NAME")]
     data_set: Option<String>,
     /// Seed for the noise, so that another process can reproduce the sums. INSECURE: anybody who
@@ -329,10 +341,30 @@ struct Participation {
 }
 
 impl Participation {
+    /// Returns the owner's rules. The schema file is read anew.
+    fn rules(&self) -> anyhow::Result<OwnerRules> {
+        let mut rules = OwnerRules::default();
+        rules.minima.k_min = self.min_k;
+        rules.minima.colluders = self.min_colluders;
+        rules.minima.require_noise = self.require_privacy;
+        rules.max_epsilon = self.max_epsilon;
+        rules.data_set = self.data_set.as_deref().map(Name::new).transpose()?;
+        rules.allow_reuse = self.allow_reuse;
+        rules.seen_alone = self.seen_alone;
+        rules.require_sealed = self.require_sealed;
+        rules.max_sealed_trainings = self.max_sealed_trainings;
+        rules.require_verified = self.require_verified;
+        rules.require_cosigned = self.cosigned == "required";
+        rules.sealed_until_decided = self.sealed_until_decided;
+        rules.auto_join = self.auto_join;
+        rules.vector_kinds = self.allowed.list_kinds();
+        rules.schema = self.schema.as_deref().map(SchemaDocument::read).transpose()?.map(Arc::new);
+        Ok(rules.under(self.decision.clone())?)
+    }
+
     /// The party's file, and how it is to be read.
     fn source(&self) -> anyhow::Result<DataSource> {
-        let document =
-            self.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
+        let document = self.rules()?.own_schema().cloned().unwrap_or_default();
         let options = document.declare_zones(self.table.options());
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (options, document.file.own(), self.weight);
@@ -342,18 +374,17 @@ impl Participation {
         Ok(source)
     }
 
-    /// Returns why the party joins no job with its table, if its labels seem reversed.
-    async fn find_reversed_labels(&self) -> anyhow::Result<Option<String>> {
-        let Some(schema) = &self.schema else { return Ok(None) };
-        find_reversed_labels(self.source()?, schema).await
+    /// Returns why the party joins no job with its table.
+    async fn find_table_fault(&self) -> anyhow::Result<Option<TableFault>> {
+        Ok(find_table_fault(self.source()?, &self.rules()?).await?)
     }
 
     /// Returns the faults of the table for --job-title. The job reports a table that cannot be
     /// read.
     async fn find_export_faults(&self) -> anyhow::Result<Vec<String>> {
-        let file = self.schema.as_ref().filter(|_| self.job_title.is_some());
-        let Some(file) = file else { return Ok(Vec::new()) };
-        let (document, source) = (SchemaDocument::read(file)?, self.source()?);
+        let document = self.rules()?.own_schema().filter(|_| self.job_title.is_some()).cloned();
+        let Some(document) = document else { return Ok(Vec::new()) };
+        let source = self.source()?;
         // A model shows whether a column was always empty.
         let has_model = self.model.as_ref().is_some_and(|file| file.exists());
         let find = move || {
@@ -373,6 +404,7 @@ impl Participation {
 /// What kept the party from finishing.
 pub(super) async fn run(mut args: PartyArgs) -> anyhow::Result<()> {
     match args.action.take() {
+        Some(PartyAction::Decide(args)) => return decide::run(args).await,
         Some(PartyAction::Budget(args)) => return budget::run(args).await,
         Some(PartyAction::Approve(args)) => return consent::approve(&args),
         Some(PartyAction::Leave(args)) => return consent::leave(&args),
@@ -408,7 +440,7 @@ pub(super) async fn run(mut args: PartyArgs) -> anyhow::Result<()> {
     std::process::exit(status)
 }
 
-async fn take_part(args: Participation) -> anyhow::Result<()> {
+async fn take_part(mut args: Participation) -> anyhow::Result<()> {
     if args.data.as_os_str() != "-" && !args.data.is_file() && !args.data.is_dir() {
         bail!("there is no file {}", args.data.display());
     }
@@ -425,10 +457,11 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
             );
         }
     }
+    args.decision = Decision::peek(&args.store).await?;
     // Before the first request, so that nobody sees how long the table takes to read.
-    let reversed = if args.keep_running { None } else { args.find_reversed_labels().await? };
-    if let Some(why) = reversed.as_ref().filter(|_| args.auto_join || args.check) {
-        bail!("{why}");
+    let fault = if args.keep_running { None } else { args.find_table_fault().await? };
+    if let Some(fault) = fault.as_ref().filter(|_| args.auto_join || args.check) {
+        bail!("{}", fault.text);
     }
     let faults = if args.check { args.find_export_faults().await? } else { Vec::new() };
     faults.iter().for_each(|fault| eprintln!("warning: {fault}"));
@@ -447,9 +480,9 @@ async fn take_part(args: Participation) -> anyhow::Result<()> {
         return if args.job_title.is_some() { judge_findings(findings, faults) } else { Ok(()) };
     }
     consent::takes_one(&args.store, job)?;
-    if let Some(why) = reversed {
+    if let Some(fault) = fault {
         decline_job(&party, job).await;
-        bail!(why);
+        bail!(fault.text);
     }
     let data =
         party.bring(job.into(), args.source()?).await.map_err(|error| explain_late(error, job))?;
@@ -482,29 +515,15 @@ async fn connect(args: &Participation) -> anyhow::Result<Party> {
         print(event);
     });
     config.tenant = args.tenant.as_deref().map(Name::new).transpose()?;
-    config.allow_repeated_plaintexts = args.allow_reuse;
-    config.max_epsilon = args.max_epsilon;
-    config.data_set = args.data_set.as_deref().map(Name::new).transpose()?;
     config.noise_seed = args.insecure_noise_seed.map(|seed| seed.0);
     config.replayable = args.insecure_replay.is_some();
     config.patience = Duration::from_secs(args.retry_timeout);
-    config.minima = AcceptanceMinimums {
-        k_min: args.min_k,
-        colluders: args.min_colluders,
-        require_noise: args.require_privacy,
-        ..AcceptanceMinimums::default()
-    };
-    let party = Party::connect_with(config, &how).await.context("cannot connect")?;
-    party.set_seen_alone(args.seen_alone);
-    party.require_sealed(args.require_sealed);
-    party.limit_sealed_trainings(args.max_sealed_trainings);
-    party.allow_vectors(args.allowed.list_kinds());
-    party.require_verified(args.require_verified);
-    if let Some(file) = &args.schema {
-        party.pin_own_schema(SchemaDocument::read(file)?);
+    if args.sealed_until_decided && args.decision.is_none() {
+        let text = "the store has no decision yet; store one with `quorate party decide`";
+        tell(MessageLevel::Note, text);
     }
-    party.require_cosigned(args.cosigned == "required");
-    Ok(party)
+    let settings = PartySettings { services: config, store: how, rules: args.rules()? };
+    settings.connect().await.context("cannot connect")
 }
 
 /// Shows what of the party's data does not fit a job. The other parties do not notice.
@@ -582,18 +601,18 @@ async fn until_end(
     data: PartyData,
     args: &Participation,
 ) -> anyhow::Result<JobOutcome> {
-    let outcome = match data {
-        PartyData::Rounds(trainer) => {
-            // The released events lack the kinds, by which `quorate train` groups its warnings.
-            for finding in list_findings(&trainer) {
-                if let TableFinding::Remark(remark) = finding {
-                    tell_parent(&remark);
-                }
+    if let PartyData::Rounds(trainer) = &data {
+        // The released events lack the kinds, by which `quorate train` groups its warnings.
+        for finding in list_findings(trainer) {
+            if let TableFinding::Remark(remark) = finding {
+                tell_parent(&remark);
             }
-            let lost = describe_lost_rows(&trainer);
-            let rows = trainer.share_sealed_rows();
-            let blame = blame_unread_column(&trainer);
-            let finished = party.run(job.into(), *trainer).await.map_err(blame)?;
+        }
+    }
+    let end = run_to_end(party, job, data).await?;
+    let outcome = end.outcome().into();
+    match end {
+        JobEnd::Rounds { finished, rows, uncounted } => {
             // A job that ended before its first sum has no model.
             let written = match args.model.as_ref().filter(|_| finished.rounds > 0) {
                 Some(file) => {
@@ -602,21 +621,9 @@ async fn until_end(
                 None => Ok(()),
             };
             // The others saw a party like all others. Its owner's scripts must not.
-            if finished.outcome == Outcome::Done {
-                check_counted(party, job.into(), lost).await?;
-            }
-            written?;
-            finished.outcome
+            uncounted.map_or(written, |error| Err(error.into()))?;
         }
-        PartyData::Payments(part) => {
-            let ids = match &part {
-                PaymentsPart::Network(task) => {
-                    task.payments.iter().map(|payment| payment.message_id.clone()).collect()
-                }
-                PaymentsPart::Bank(_) => Vec::new(),
-            };
-            let finished = party.run_payments(job.into(), part).await?;
-            check_answered(party, job, &finished).await?;
+        JobEnd::Payments(finished, ids) => {
             if let Some(network) = &finished.network {
                 if let Some(file) = &args.scores {
                     write(file, &payment_scores(network, &ids)?)?;
@@ -626,21 +633,17 @@ async fn until_end(
                 }
                 erase_rows(party, job, &finished.outcome, !network.scores.is_empty(), args).await?;
             }
-            finished.outcome
         }
-        PartyData::Columns(spec, table) if spec.trees().is_some() => {
-            trees::until_end(party, job, (&spec, table), args).await?
+        JobEnd::Trees(finished, spec, table) => {
+            trees::write_results(party, job, &finished, (&spec, &table), args).await?;
         }
-        PartyData::Columns(spec, table) => {
-            let kept = table.clone();
-            let finished = party.run_vertical(job.into(), table).await?;
-            check_trained(&finished)?;
+        JobEnd::Linear(finished, spec, table) => {
             if let Some(file) = args.scores.as_ref().filter(|_| finished.outcome == Outcome::Done) {
-                write(file, &scores(&spec, &finished, &kept)?)?;
+                write(file, &scores(&spec, &finished, &table)?)?;
             }
             if let Some(file) = &args.model {
                 let manifest = party.manifest(job.into()).await?;
-                let training_rows = (&kept, finished.rows.as_slice());
+                let training_rows = (&table, finished.rows.as_slice());
                 let part = part::document(
                     &manifest,
                     &spec,
@@ -654,10 +657,9 @@ async fn until_end(
                 write(file, &serde_json::to_string(replay)?)?;
             }
             erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
-            finished.outcome
         }
-    };
-    Ok((&outcome).into())
+    }
+    Ok(outcome)
 }
 
 /// Erases the rows of a vertical or payments job whose files are written, unless that would lose

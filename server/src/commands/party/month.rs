@@ -5,11 +5,11 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::{Args, Parser as _};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    MonthFinding, MonthRecord, MonthlyExport, Remark, RemarkKind, Severity, TableFinding,
+    Decision, MonthFinding, MonthRecord, MonthlyExport, Remark, RemarkKind, Severity, TableFinding,
     WorseModel, inspect_table, read_table,
 };
 use quorate_client::learn::model_file::ModelFile;
@@ -124,6 +124,7 @@ async fn run_month(
     mut party: Participation,
     folder: &MonthFolder,
 ) -> anyhow::Result<()> {
+    party.decision = Decision::peek(&party.store).await?;
     let earlier = folder.read_earlier_record()?;
     party.data = folder.copy_export(&party.table.options())?;
     let (record, mut findings) = review(args, &party, &earlier, folder.locate_earlier_model())?;
@@ -146,8 +147,8 @@ async fn run_month(
             "the job {last:?} has replaced {title:?}; give that as --title. A changed export needs a job with a new title"
         );
     }
-    if let Some(text) = party.find_reversed_labels().await? {
-        findings.insert(0, MonthFinding::new(Severity::Wrong, "reversed-labels", text));
+    if let Some(fault) = party.find_table_fault().await? {
+        findings.insert(0, MonthFinding::new(Severity::Wrong, fault.cause, fault.text));
     }
     judge(args, &findings, args.accept || is_known)?;
     if args.check {
@@ -188,6 +189,11 @@ fn review(
     args.limits.check_names(names)?;
     let table = &read_table(&party.source()?, names().map(String::as_str))?;
     ensure!(table.rows() > 0, "the export of {} has no rows; correct it", args.month);
+    if let Some(months) = party.decision.as_ref().and_then(|own| own.months.as_ref()) {
+        let source = party.source()?;
+        let found = source.origin.columns(&source.options)?.position(&months.column);
+        found.context("the export lacks the column of `quorate party decide --date`")?;
+    }
     let model = ModelFile::read(&model).ok();
     let export = MonthlyExport {
         month: &args.month,

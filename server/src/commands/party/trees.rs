@@ -1,8 +1,7 @@
-//! Takes part in a vertical job of boosted trees, and writes the files that the party has asked for.
+//! Writes the files of a vertical job of boosted trees.
 
 use quorate_client::api::Hex32;
-use quorate_client::internal::check_scored;
-use quorate_client::party::Party;
+use quorate_client::party::{Party, VerticalTreesFinished};
 use quorate_client::table::Table;
 use quorate_client::vertical::part::outputs;
 use quorate_protocols::job::Outcome;
@@ -10,35 +9,33 @@ use quorate_protocols::workload::VerticalSpec;
 
 use super::{CsvLines, Participation, erase_rows, keep_result, write};
 
-pub(super) async fn until_end(
+pub(super) async fn write_results(
     party: &Party,
     job: Hex32,
-    (spec, table): (&VerticalSpec, Table),
+    finished: &VerticalTreesFinished,
+    (spec, table): (&VerticalSpec, &Table),
     args: &Participation,
-) -> anyhow::Result<Outcome> {
-    let finished = party.run_vertical_trees(job.into(), table.clone()).await?;
+) -> anyhow::Result<()> {
     if finished.outcome != Outcome::Done {
-        return Ok(finished.outcome);
+        return Ok(());
     }
-    check_scored(&finished)?;
     if let Some(file) = &args.scores {
         let values = finished.scores.iter().map(|score| vec![*score]);
-        write(file, to_csv((spec, &table), &outputs(spec), finished.scored.iter().zip(values))?)?;
+        write(file, to_csv((spec, table), &outputs(spec), finished.scored.iter().zip(values))?)?;
     }
     if let Some(file) = &args.reasons {
-        let mut reasons = finished.reasons(&table)?;
+        let mut reasons = finished.reasons(table)?;
         reasons.features.push("(base)".to_owned());
         write(
             file,
-            to_csv((spec, &table), &reasons.features, finished.scored.iter().zip(reasons.rows))?,
+            to_csv((spec, table), &reasons.features, finished.scored.iter().zip(reasons.rows))?,
         )?;
     }
     if let Some(file) = &args.model {
         let model = finished.part.document(&finished.manifest)?;
         keep_result(party, job, &finished.outcome, file, model.to_string().as_bytes())?;
     }
-    erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
-    Ok(finished.outcome)
+    erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await
 }
 
 /// Returns one line for each row: its number in the party's file, from 1, its values, and its identifiers.

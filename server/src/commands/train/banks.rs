@@ -1,15 +1,16 @@
 //! Turns the user's files into the banks of `quorate train`: their names, tables and schemas.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{JoinedSchemas, Remark, RemarkKind, find_reversed_labels};
+use quorate_client::internal::{JoinedSchemas, OwnerRules, Remark, RemarkKind, find_table_fault};
 use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
-use quorate_client::schema_file::PartySchema;
+use quorate_client::schema_file::{PartySchema, SchemaDocument, read_text};
 use quorate_client::table::{Table, TableOrigin};
 use quorate_protocols::wire::Name;
 
@@ -31,6 +32,7 @@ const EDIT_SCHEMAS: &str = "to edit the schemas, write one for each table (`quor
     >NAME.toml`), and pass each with --schema, in the order of the tables";
 
 /// One party of the training.
+#[derive(Clone)]
 pub(super) struct Bank {
     pub(super) name: String,
     /// The table as the user knows it.
@@ -38,6 +40,8 @@ pub(super) struct Bank {
     pub(super) data: PathBuf,
     /// The flags with which its party reads `data`.
     pub(super) reading: Vec<OsString>,
+    /// Its own schema file, if its party needs one.
+    pub(super) schema: Option<PathBuf>,
 }
 
 /// Returns the banks and the file with the schema of their job.
@@ -50,6 +54,7 @@ pub(super) async fn prepare(
         label: file.display().to_string(),
         data: file.clone(),
         reading: args.table.words.clone(),
+        schema: None,
     };
     let mut banks: Vec<Bank> =
         choose_names(&args.files).into_iter().zip(&args.files).map(bank).collect();
@@ -67,12 +72,35 @@ pub(super) async fn prepare(
         reject_reversed_labels(args, &banks, &bank_schemas).await?;
     }
     if let [whole] = banks.as_slice() {
-        banks = split_table(args, whole, workspace).await?;
+        let customer = find_customer(&bank_schemas[0])?;
+        banks = split_table(args, whole, customer.as_deref(), workspace).await?;
     }
-    for (bank, file) in banks.iter_mut().zip(args.schema.iter().cycle()) {
-        bank.reading.push(join_flag("schema", file));
+    if !args.schema.is_empty() || args.columns.customer.is_some() {
+        for (bank, file) in banks.iter_mut().zip(bank_schemas.iter().cycle()) {
+            bank.schema = Some(file.clone());
+        }
     }
     Ok((banks, schema))
+}
+
+/// Returns the table's name for the customer column of a schema file.
+fn find_customer(file: &Path) -> anyhow::Result<Option<String>> {
+    Ok(SchemaDocument::read(file)?.to_json()["customer"].as_str().map(str::to_owned))
+}
+
+/// Returns the same banks with schemas that name no customer, or `None` if no schema names one.
+pub(super) fn forget_customers(
+    banks: &[Bank],
+    workspace: &Workspace,
+) -> anyhow::Result<Option<Vec<Bank>>> {
+    let (mut banks, mut has_customers) = (banks.to_vec(), false);
+    for Bank { name, schema, .. } in &mut banks {
+        let Some(file) = schema else { continue };
+        let mut keys: toml::Table = toml::from_str(&read_text(file)?)?;
+        has_customers |= keys.remove("customer").is_some();
+        *file = workspace.write(&format!("Rows-{name}.toml"), &keys.to_string())?;
+    }
+    Ok(has_customers.then_some(banks))
 }
 
 /// Names the banks after their files, or numbers them if that gives no distinct, valid names.
@@ -169,7 +197,9 @@ async fn reject_reversed_labels(
     for (bank, schema) in banks.iter().zip(schemas) {
         let mut source = DataSource::from(TableOrigin::File(bank.data.clone()));
         source.options = args.table.parsed.options();
-        faults.extend(find_reversed_labels(source, schema).await?.map(|why| (bank, why)));
+        let mut rules = OwnerRules::default();
+        rules.schema = Some(Arc::new(SchemaDocument::read(schema)?));
+        faults.extend(find_table_fault(source, &rules).await?.map(|fault| (bank, fault.text)));
     }
     match faults.first() {
         Some((bank, why)) if faults.len() < banks.len() => {
@@ -179,10 +209,11 @@ async fn reject_reversed_labels(
     }
 }
 
-/// Deals the rows of the only table out to simulated banks.
+/// Deals the rows of the only table out to simulated banks. A `customer` stays with one bank.
 async fn split_table(
     args: &TrainArgs,
     whole: &Bank,
+    customer: Option<&str>,
     workspace: &Workspace,
 ) -> anyhow::Result<Vec<Bank>> {
     print_remark(Remark::note(format!(
@@ -192,8 +223,16 @@ async fn split_table(
     let (file, options) = (whole.data.clone(), args.table.parsed.options());
     let table = compute(move || Table::read_with(&file, &options)).await??;
     let all: Vec<usize> = (0..table.rows()).collect();
-    let shares =
+    let mut shares =
         share_out(&table, &all, PARTS, &PartySplit::Even).with_context(|| whole.label.clone())?;
+    if let Some(column) = customer.map(|name| table.position(name)).transpose()? {
+        let mut parts = HashMap::new();
+        shares.iter_mut().for_each(Vec::clear);
+        for row in all {
+            let next = parts.len() % PARTS;
+            shares[*parts.entry(table.text(row, column)).or_insert(next)].push(row);
+        }
+    }
     // The parts are plain CSV, but dates stay as they were written.
     let dates =
         whole.reading.iter().filter(|word| word.as_encoded_bytes().starts_with(b"--dates="));
@@ -210,6 +249,7 @@ async fn split_table(
             label: format!("part {number} of {}", whole.label),
             data,
             reading: reading.clone(),
+            schema: None,
         });
     }
     Ok(banks)

@@ -90,9 +90,9 @@ impl GainTable {
         Some(Self { header, rows, measure, pairs: pairs.collect() })
     }
 
-    /// Adds the average precision that each bank gets from a model without noise.
-    pub(super) fn add_noiseless(&mut self, precisions: &[Option<f64>]) {
-        self.header.extend((!precisions.is_empty()).then_some("AP sealed"));
+    /// Adds the average precision that each bank gets from another model, if there is one.
+    pub(super) fn add_precisions(&mut self, heading: &'static str, precisions: &[Option<f64>]) {
+        self.header.extend((!precisions.is_empty()).then_some(heading));
         for (row, precision) in self.rows.iter_mut().zip(precisions) {
             row.push(precision.map_or(NO_FIGURE.to_owned(), |own| format!("{own:.3}")));
         }

@@ -85,6 +85,7 @@ impl LocalJob {
         let models: Vec<PathBuf> = banks.iter().map(locate_model).collect();
         for (bank, model) in banks.iter().zip(&models) {
             let mut flags = bank.reading.clone();
+            flags.extend(bank.schema.iter().map(|file| join_flag("schema", file)));
             flags.extend([join_flag("model", model), JSON_MESSAGES.into()]);
             self.fleet.add_bank(&bank.name, &bank.data, self.followed.id(), &flags)?;
         }

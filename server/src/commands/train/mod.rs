@@ -52,6 +52,11 @@ const OWN_TRIAL: [&str; 3] = [
 ];
 const SEALED_TRIAL: [&str; 3] =
     ["Sealed", "training sealed trees, to show what the noise costs", "sealed trees"];
+const ROW_TRIAL: [&str; 3] = [
+    "Rows",
+    "training with an epsilon for single rows, to show what whole customers cost",
+    "an epsilon for single rows",
+];
 
 /// Arguments of `quorate train`.
 #[derive(Debug, Args)]
@@ -66,7 +71,7 @@ pub(super) struct TrainArgs {
     /// Schema file to use instead of inferring one. Give it once, or once for each table in their
     /// order.
     #[arg(long, value_name = "FILE.toml")]
-    #[arg(conflicts_with_all = ["positive", "weight", "categorical", "numeric", "ignore", "keep"])]
+    #[arg(conflicts_with_all = ["positive", "weight", "customer", "categorical", "numeric", "ignore", "keep"])]
     schema: Vec<PathBuf>,
     /// Output file for the model. The report goes to FILE.html, and the counts for reasons to
     /// FILE.covers.json.
@@ -158,13 +163,16 @@ struct TrainingSummary {
     is_trial: bool,
     /// Beside private trees, each bank's average precision with sealed ones.
     noiseless: Vec<Option<f64>>,
+    /// Beside private trees that hide customers, the same with trees that hide single rows.
+    by_row: Vec<Option<f64>>,
 }
 
 impl TrainingSummary {
     fn tabulate(&self) -> Option<GainTable> {
         let names = self.banks.iter().map(|bank| bank.name.as_str());
         let mut table = GainTable::new(&Vec::from_iter(names.zip(self.gains.iter().copied())))?;
-        table.add_noiseless(&self.noiseless);
+        table.add_precisions("AP by row", &self.by_row);
+        table.add_precisions("AP sealed", &self.noiseless);
         Some(table)
     }
 }
@@ -200,6 +208,9 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         let mut banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
         for (bank, precision) in banks.iter_mut().zip(&summary.noiseless) {
             bank["sealed_average_precision"] = json!(precision);
+        }
+        for (bank, precision) in banks.iter_mut().zip(&summary.by_row) {
+            bank["by_row_average_precision"] = json!(precision);
         }
         let [model, report] = [&args.out, &report].map(|file| file.to_string_lossy());
         let TrainingSummary { validation, is_trial, .. } = &summary;
@@ -261,12 +272,17 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let mut flags = args.training.clone();
     flags.validation_fraction.get_or_insert(TRIAL_FRACTION);
     let sealed = flags.keep_size();
+    let by_row = match banks::forget_customers(&banks, workspace)?.filter(|_| is_private) {
+        Some(banks) => run_trial(workspace, (&schema, &banks), ROW_TRIAL, flags.clone()).await,
+        None => None,
+    };
     let run_trial = |trial, flags| run_trial(workspace, (&schema, &banks), trial, flags);
     let trial = if is_trial { run_trial(OWN_TRIAL, flags).await } else { None };
     let has_sealed = is_private && banks.len() > 2;
     let noiseless = if has_sealed { run_trial(SEALED_TRIAL, sealed).await } else { None };
     let precision = |result: &BankResult| result.gain?.find_joint_precision();
-    let noiseless = noiseless.iter().flatten().map(precision).collect();
+    let [noiseless, by_row] =
+        [noiseless, by_row].map(|own| own.iter().flatten().map(precision).collect());
     if trial.iter().flatten().any(|result| result.gain.is_none()) {
         tell(MessageLevel::Note, "a bank needs 10 held-out rows of each class for a comparison");
     }
@@ -275,7 +291,7 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let validation = model.evaluation().cloned();
     let gains = measured.iter().map(|result| result.gain).collect();
     let is_trial = trial.is_some();
-    let summary = TrainingSummary { banks, gains, validation, is_trial, noiseless };
+    let summary = TrainingSummary { banks, gains, validation, is_trial, noiseless, by_row };
 
     dossier.add_local_run(LocalRun {
         caveat: NO_PROTECTION,

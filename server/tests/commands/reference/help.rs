@@ -89,7 +89,11 @@ fn groups_are_short_and_the_short_help_has_required_but_no_insecure_flags() {
 fn only_the_long_help_shows_rare_commands_and_flags() {
     for (command, common, rare) in [
         (&[][..], "\nUse a model:\n  predict ", "\nMeasure:\n  bench "),
-        (&["party"], "\nProtection:\n", "\nWeaker protection:\n      --seen-alone\n"),
+        (
+            &["party"],
+            "\nProtection beyond `party decide`:\n",
+            "\nWeaker protection:\n      --seen-alone\n",
+        ),
     ] {
         let [short, long] = ["-h", "--help"].map(|flag| print(&[command, &[flag]].concat()));
         assert!(short.contains(common) && !short.contains(rare), "{short}");

@@ -133,6 +133,11 @@ impl ReleasedFleet {
         let (_, schema) = TRAINING.split_once("[train.schema]").context("a schema")?;
         let mut parties = self.tables()?.0;
         parties.iter_mut().for_each(|(.., options)| options.push("--data-set=2026-06".to_owned()));
+        write(self.0.path("schema.toml"), schema)?;
+        self.0.run(
+            "party decide --store party-training-0 --schema schema.toml --sealed --date month \
+             --window 2",
+        );
         let trees = self.job("sealed", &format!("{SEALED}{schema}"), parties, None)?;
         Ok(vec![self.create_sum("sum", SUM)?, trees])
     }
