@@ -9,6 +9,7 @@ pub mod html;
 pub mod keys;
 pub mod matrix;
 mod page;
+mod product;
 mod program;
 #[cfg(feature = "published")]
 mod published;
@@ -27,6 +28,12 @@ pub use matrix::{MatrixArgs, run};
 pub use published::published;
 pub use sum::{PhaseTimes, SumCase, SumFigures, SumTraffic, mix, value};
 
+/// What the program `quorate` needs. It can change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::product::{ProductArgs, run_products};
+}
+
 use matrix::{MeasuredScheme, SchemeInfoRow};
 use program::ListedScheme;
 
@@ -35,6 +42,7 @@ use program::ListedScheme;
 enum LabCommand {
     /// Measure all schemes and write a page with tables and plots.
     Matrix(MatrixArgs),
+    Product(product::ProductArgs),
     /// List the schemes that this program adds, as JSON.
     Schemes,
     /// Measure one sum with a scheme that this program adds, and print the result as JSON.
@@ -52,6 +60,7 @@ enum LabCommand {
 pub fn main(own: Vec<Box<dyn MeasuredScheme>>) -> ExitCode {
     let done = match LabCommand::parse() {
         LabCommand::Matrix(args) => matrix::run(&args, own),
+        LabCommand::Product(args) => product::run_products(&args),
         LabCommand::Schemes => print(
             &own.iter().map(|subject| ListedScheme::new(subject.as_ref())).collect::<Vec<_>>(),
         ),

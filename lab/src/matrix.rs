@@ -216,6 +216,8 @@ fn cases(args: &MatrixArgs) -> Vec<SumCase> {
 
 /// Of how many coordinates one is tried before the first sum of a kind.
 const PROBE: u64 = 100;
+/// The share of all time from which a probe takes no more coordinates.
+const PROBE_SHARE: f64 = 0.005;
 
 /// The share of all time that one sum may take, at the first look and at the second.
 const LONGEST_SHARES: [f64; 2] = [0.05, 0.1];
@@ -292,7 +294,6 @@ impl<'a> MatrixRun<'a> {
         if let Some([fixed, each]) = self.probed.get(&kind) {
             return fixed + each * size;
         }
-        let dim = case.dim.div_ceil(PROBE);
         let mut seconds = |dim| {
             let start = Instant::now();
             subject
@@ -301,7 +302,14 @@ impl<'a> MatrixRun<'a> {
         };
         // The first makes keys and tables.
         seconds(1);
-        let [once, twice] = [dim, 2 * dim].map(seconds);
+        // The probe grows only while it is quick, so that it keeps to the time limit too.
+        let (longest, wanted) = (self.args.minutes * 60.0 * PROBE_SHARE, case.dim.div_ceil(PROBE));
+        let (mut dim, mut once) = (1, seconds(1));
+        while dim < wanted && once < longest {
+            dim = wanted.min(4 * dim);
+            once = seconds(dim);
+        }
+        let twice = seconds(2 * dim);
         let each = (twice - once).max(0.0) / (f64::from(case.parties) * dim as f64);
         let fixed = (2.0 * once - twice).max(0.0);
         self.probed.insert(kind, [fixed, each]);

@@ -10,8 +10,16 @@ use crate::html::{CLOSE, Escaped, bytes, millis, open};
 use crate::matrix::{Matrix, MatrixRow, SchemeInfoRow};
 use crate::sum::SumFigures;
 
-/// The links that are assumed when schemes are ranked: bytes in a millisecond.
-const LINK: f64 = 12_500.0;
+/// The times of a round trip, in milliseconds, and the bandwidths, in Mbit/s, that a reader can choose.
+const DELAYS: [f64; 3] = [0.0, 20.0, 150.0];
+const BANDWIDTHS: [f64; 3] = [10.0, 100.0, 1000.0];
+
+/// The network between the roles.
+#[derive(Clone, Copy)]
+struct Link {
+    delay_ms: f64,
+    megabits: f64,
+}
 
 const WIDTH: f64 = 460.0;
 const HEIGHT: f64 = 260.0;
@@ -95,7 +103,7 @@ impl<'a> MatrixPage<'a> {
         answers.into_iter().min().map_or((0, 0, false), |(_, drop_out, _, p, d)| (p, d, drop_out))
     }
 
-    /// The four questions, and an answer for each combination that was measured.
+    /// The questions, and an answer for each combination that was measured.
     fn questions(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
             "<section class=\"ask\"><h2>Which scheme should I use?</h2><div class=\"tiles\">",
@@ -113,14 +121,35 @@ impl<'a> MatrixPage<'a> {
         choice(f, ("t", 0), "Who may decrypt a sum?", trust)?;
         let stay = ["no", "yes, a third of them"].map(str::to_owned);
         choice(f, ("g", drop_out.into()), "Do parties drop out?", stay.into_iter())?;
+        choice(
+            f,
+            ("r", 0),
+            "How long is a round trip?",
+            DELAYS.iter().map(|ms| format!("{ms} ms")),
+        )?;
+        let bandwidths = BANDWIDTHS.iter().map(|megabits| format!("{megabits} Mbit/s"));
+        choice(f, ("b", 1), "What is the bandwidth?", bandwidths)?;
         f.write_str("</div>")?;
-        let mut rules = String::new();
+        let (mut rules, mut links) = (String::new(), Vec::new());
+        for (r, delay_ms) in DELAYS.into_iter().enumerate() {
+            for (b, megabits) in BANDWIDTHS.into_iter().enumerate() {
+                write!(
+                    rules,
+                    ".ask:has(#r{r}:checked):has(#b{b}:checked) .l{r}-{b}{{display:inline}}"
+                )?;
+                links.push((format!("l l{r}-{b}"), Link { delay_ms, megabits }));
+            }
+        }
         for (p, parties) in self.parties.iter().enumerate() {
             for (d, dim) in self.dims.iter().enumerate() {
                 for (t, (_, families)) in TRUST.iter().enumerate() {
                     for g in 0..2 {
                         write!(f, "<p class=\"a a{p}-{d}-{t}-{g}\">")?;
-                        self.answer(f, (*parties, *dim), families, g == 1)?;
+                        for (class, link) in &links {
+                            write!(f, "<span class=\"{class}\">")?;
+                            self.answer(f, (*parties, *dim), families, g == 1, *link)?;
+                            f.write_str("</span>")?;
+                        }
                         f.write_str("</p>")?;
                         write!(
                             rules,
@@ -136,9 +165,9 @@ impl<'a> MatrixPage<'a> {
             f,
             "<p class=\"note\">Schemes are ranked by the estimated time to compute one sum of {}-bit values. The estimate adds \
              up the CPU time of one party, one authority, one key holder (if any) and the aggregator. It also includes the time \
-             to transfer their messages at 100 Mbit/s. Key setup is included only for pairwise masking, which needs new keys \
+             to transfer their messages, and the delay of each round trip. Key setup is included only for pairwise masking, which needs new keys \
              for every sum.\
-             </p></section><style>.a,.plots{{display:none}}.ask label\
+             </p></section><style>.a,.l,.plots{{display:none}}.ask label\
              {{display:block}}fieldset{{border:0;margin:0;padding:0}}legend{{font-weight:600;padding:0}}.a{{font-size:\
              1.1rem}}.name{{font-size:10px}}{rules}</style>",
             self.bits
@@ -151,12 +180,13 @@ impl<'a> MatrixPage<'a> {
         size: (u32, u64),
         families: &[Family],
         drop_out: bool,
+        link: Link,
     ) -> fmt::Result {
         let served = self.matrix.schemes.iter().filter(|about| about.served);
         let mut ranked: Vec<(f64, &SchemeInfoRow)> = served
             .filter(|about| families.contains(&about.family))
             .filter_map(|about| {
-                Some((wait(about, self.figures(&about.name, size, drop_out)?), about))
+                Some((wait(about, self.figures(&about.name, size, drop_out)?, link), about))
             })
             .collect();
         ranked.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -260,7 +290,7 @@ impl<'a> MatrixPage<'a> {
             "key holder: sent",
             "key holder: received",
             "memory",
-            "message rounds",
+            "round trips",
             "exact",
         ] {
             write!(f, "<th scope=\"col\">{name}</th>")?;
@@ -337,7 +367,8 @@ impl fmt::Display for MatrixPage<'_> {
 }
 
 /// From the values to their sum, in milliseconds.
-fn wait(about: &SchemeInfoRow, SumFigures { ms, bytes, .. }: &SumFigures) -> f64 {
+fn wait(about: &SchemeInfoRow, figures: &SumFigures, link: Link) -> f64 {
+    let SumFigures { ms, bytes, message_rounds, .. } = figures;
     let masks = about.family == Family::PairwiseMasking;
     let keys = if masks { ms.party_keys.unwrap_or_default() } else { 0.0 };
     let key_bytes = if masks { bytes.keys_up + bytes.keys_down } else { 0 };
@@ -358,7 +389,8 @@ fn wait(about: &SchemeInfoRow, SumFigures { ms, bytes, .. }: &SumFigures) -> f64
         ms.aggregator_add,
         ms.aggregator_open,
     ];
-    works.iter().sum::<f64>() + sent.iter().sum::<u64>() as f64 / LINK
+    let transfer = sent.iter().sum::<u64>() as f64 / (125.0 * link.megabits);
+    works.iter().sum::<f64>() + transfer + *message_rounds as f64 * link.delay_ms
 }
 
 /// Writes a question as radio buttons, with the answer `selected` checked.
@@ -528,10 +560,24 @@ mod tests {
         let page = render(&Matrix { version, processor, clock, schemes, rows });
         let ids = page.split(" id=\"").filter_map(|rest| rest.split_once('"'));
         let checked = ids.filter(|(_, rest)| rest.starts_with(" checked"));
-        let checked: Vec<String> = checked.map(|(id, _)| id.to_owned()).collect();
+        let mut checked: Vec<String> = checked.map(|(id, _)| id.to_owned()).collect();
+        assert_eq!(checked.split_off(4), ["r0", "b1"]);
         let class = checked.join("-").replace(char::is_alphabetic, "");
-        assert!(page.contains(&format!("a{class}\">The fastest scheme is <strong>pad")), "{page}");
+        assert!(
+            page.contains(&format!(
+                "a{class}\"><span class=\"l l0-0\">The fastest scheme is <strong>pad"
+            )),
+            "{page}"
+        );
         checked
+    }
+
+    #[test]
+    fn the_estimate_counts_round_trips_and_bytes() {
+        let about = SchemeInfoRow::of(quorate_crypto::schemes::by_name("pad").unwrap().info());
+        let mut figures = SumFigures { message_rounds: 3, ..SumFigures::default() };
+        (figures.bytes.party_up, figures.ms.party_submit) = (125_000, 1.0);
+        assert_eq!(wait(&about, &figures, Link { delay_ms: 20.0, megabits: 10.0 }), 161.0);
     }
 
     #[test]

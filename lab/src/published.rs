@@ -9,6 +9,7 @@ use rand_core::SeedableRng as _;
 
 use crate::clock::{forget_peak, peak_rss_bytes, process_ms};
 use crate::matrix::{About, Subject};
+use crate::product::ProductFigures;
 use crate::sum::{Case, Figures, value};
 
 const SEED: u64 = 1;
@@ -74,6 +75,39 @@ impl Subject for Published {
         figures.memory_bytes = peak.zip(before).map(|(peak, before)| peak.saturating_sub(before));
         Ok(figures)
     }
+}
+
+/// Measures one inner product in both schemes. `mife-ref` takes each value from its own party.
+pub(crate) fn measure_products(
+    values: &[i64],
+    weights: &[i64],
+) -> anyhow::Result<[ProductFigures; 2]> {
+    let (rng, bound, dim) =
+        (&mut ChaCha20Rng::seed_from_u64(SEED), 1 << MAX_SUM_BITS, values.len());
+    let (wrong, point) =
+        (|| anyhow::anyhow!("a vector has the wrong length"), usize::try_from(POINT)?);
+    dlog::table();
+
+    let master = sife::Master::setup(rng, dim);
+    let public = master.public_key();
+    let (encrypt_ms, ciphertext) = process_ms(|| public.encrypt(rng, values).ok());
+    let (key_ms, key) = process_ms(|| master.function_key(weights).ok());
+    let (ciphertext, key) = ciphertext.zip(key).ok_or_else(wrong)?;
+    let (open_ms, product) = process_ms(|| sife::decrypt_vartime(&key, &ciphertext, bound));
+    let (scheme, ciphertext_bytes) = ("sife-ref", (dim + 1) * point);
+    let single = ProductFigures { scheme, encrypt_ms, key_ms, open_ms, ciphertext_bytes, product };
+
+    let master = mife::Master::setup(rng, dim, 2);
+    let keys: Vec<_> =
+        (0..dim).map(|at| master.party_key(at)).collect::<Option<_>>().ok_or_else(wrong)?;
+    let (encrypt_ms, ciphertexts) = process_ms(|| {
+        Vec::from_iter(keys.iter().zip(values).map(|(key, own)| key.encrypt(rng, *own)))
+    });
+    let (key_ms, key) = process_ms(|| master.function_key(weights).ok());
+    let key = key.ok_or_else(wrong)?;
+    let (open_ms, product) = process_ms(|| mife::decrypt_vartime(&key, &ciphertexts, bound));
+    let (scheme, ciphertext_bytes) = ("mife-ref", 3 * dim * point);
+    Ok([single, ProductFigures { scheme, encrypt_ms, key_ms, open_ms, ciphertext_bytes, product }])
 }
 
 /// One ciphertext for each value of each party, and one key for all.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::folder::Measurements;
 
 /// The names of the columns.
-const HEADER: [&str; 24] = [
+const HEADER: [&str; 25] = [
     "scheme",
     "parties",
     "gone",
@@ -30,6 +30,7 @@ const HEADER: [&str; 24] = [
     "holder_received_bytes",
     "keys_bytes",
     "keys_received_bytes",
+    "round_trips",
 ];
 /// The columns that identify a row. Every LaTeX table repeats them.
 const CASE_COLUMNS: Range<usize> = 0..5;
@@ -73,6 +74,7 @@ fn rows(
             figures.bytes.holder_down.to_string(),
             figures.bytes.keys_up.to_string(),
             figures.bytes.keys_down.to_string(),
+            figures.message_rounds.to_string(),
         ])
     })
 }

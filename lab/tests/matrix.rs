@@ -50,7 +50,7 @@ impl MeasuredScheme for TimedScheme {
             keys_up: 10,
             keys_down: 11,
         };
-        Ok(SumFigures { ms, bytes, exact: true, ..SumFigures::default() })
+        Ok(SumFigures { ms, bytes, exact: true, message_rounds: 12, ..SumFigures::default() })
     }
 }
 
@@ -90,9 +90,12 @@ fn rows_stay_until_their_program_changes() {
     let read = |name| std::fs::read_to_string(out.join(name)).unwrap();
     assert!(read("matrix.csv").contains("\n\"'=my_own\",2,0,20,16,10,71.0000,1.0000,"));
     assert!(read("matrix.tex").contains("=my\\symbol{95}own & 2 & 0 & 20 & 16 & 10 & 71.0000"));
-    assert!(read("matrix.csv").ends_with(",4,99,\"q_1\",1.0000,2.0000,3.0000,5,6,7,8,9,10,11\n"));
     assert!(
-        read("matrix.tex").contains("own & 2 & 0 & 20 & 16 & 5 & 6 & 7 & 8 & 9 & 10 & 11 \\\\\n")
+        read("matrix.csv").ends_with(",4,99,\"q_1\",1.0000,2.0000,3.0000,5,6,7,8,9,10,11,12\n")
+    );
+    assert!(
+        read("matrix.tex")
+            .contains("own & 2 & 0 & 20 & 16 & 5 & 6 & 7 & 8 & 9 & 10 & 11 & 12 \\\\\n")
     );
 
     let other = read("matrix.json").replace("\"processor\":\"", "\"processor\":\"another ");

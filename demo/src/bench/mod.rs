@@ -21,6 +21,8 @@ use quorate_protocols::job::MAX_PARTIES;
 use quorate_protocols::workload::MAX_DIM;
 
 pub use quorate_lab::clock::cpu_ns;
+#[doc(hidden)]
+pub use quorate_lab::internal::{ProductArgs, run_products};
 pub use quorate_lab::{MatrixArgs as BenchMatrix, run as run_matrix};
 
 /// Measure one secure sum of random vectors.
