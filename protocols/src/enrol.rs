@@ -91,7 +91,8 @@ impl EnrollRequest {
         {
             return Err(Rejection::new(
                 Code::LabelReuse,
-                "this party is enrolled with other keys; rotate to a new epoch",
+                "this party is enrolled with other keys; rotate to a new epoch, or if its store is \
+                 lost, ask for `quorate invite NAME --replace`",
             ));
         }
         let by_old_key = self

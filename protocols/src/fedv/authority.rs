@@ -296,6 +296,10 @@ impl VerticalAuthorityJob {
                     .blaming(Culprit::Party(header.party.clone())));
             }
         }
+        // T9. Only `inherit` gives a job that trains nothing an exposure.
+        if spec(&self.manifest)?.scores_linearly() && self.shown == ScoreExposure::default() {
+            return Err(Rejection::new(Code::BadManifest, "the job's training is unknown here"));
+        }
         // V6
         let later = self
             .issued

@@ -67,7 +67,7 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
         }
         return residual_bits(spec, 0).map(drop);
     }
-    if label_sampler(spec).is_err() {
+    if spec.needs_target() && label_sampler(spec).is_err() {
         return bad(&format!(
             "labels: the noise for this epsilon over {} epochs is too wide to sample; raise epsilon or use fewer epochs",
             spec.epochs

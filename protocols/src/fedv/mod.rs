@@ -505,6 +505,13 @@ pub fn check_epoch(
             "fewer passive parties than the minimum of max(quorum, k_min + colluders)",
         ));
     }
+    // T8. Sums over several rosters could be combined into one party's own score.
+    if !holds(Check::OneSet, !spec.scores_linearly() || open.roster.len() == spec.blocks.len()) {
+        return Err(blame(
+            Code::BelowFloor,
+            "a linear model scores rows only with all its parties",
+        ));
+    }
     if open.align {
         return Ok(open);
     }
@@ -513,7 +520,7 @@ pub fn check_epoch(
         return Err(blame(Code::WrongLength, "more rows than the job allows, or a wrong split"));
     }
     trees::check_rows(spec, &open)?;
-    if trained < spec.batch {
+    if trained < spec.count_needed_labels() {
         return Err(Rejection::new(
             Code::BelowFloor,
             format!("{trained} common rows have a label, a batch takes {}", spec.batch),

@@ -5,6 +5,7 @@
 //! an earlier version stops instead of computing something else.
 
 pub(crate) mod budget_limit;
+mod linear_scoring;
 pub(crate) mod note;
 pub(crate) mod phase;
 mod sealed_unit;

@@ -358,7 +358,7 @@ impl VerticalSpec {
     /// Returns whether the label holder's table must have the target. A job that only scores rows needs none.
     #[must_use]
     pub fn needs_target(&self) -> bool {
-        self.trees().is_none_or(|trees| trees.trees_of.is_none())
+        self.find_training().is_none()
     }
 
     /// Returns whether the label holder may see the scores of the only other party.
@@ -437,6 +437,13 @@ impl VerticalSpec {
                 self.holder
             );
         }
+        if let Some(job) = self.find_training() {
+            return format!(
+                "which rows all parties have in common; with the model of job {job}, the other parties' summed score of \
+                 every such row, to {}",
+                self.holder
+            );
+        }
         format!(
             "which rows all parties have in common; then a model of {:?} over all parties' columns, held by {}",
             self.target, self.holder
@@ -511,7 +518,7 @@ impl VerticalSpec {
                 "static_features sends all columns; set selection = 0",
             ));
         }
-        within("epochs", u64::from(self.epochs), 1, 10_000)?;
+        within("epochs", u64::from(self.epochs), self.needs_target().into(), 10_000)?;
         within("batch", u64::from(self.batch), 1, u64::from(MAX_BATCH))?;
         if let Some(bins) = self.bins() {
             within("bins", u64::from(bins), 2, 64)?;

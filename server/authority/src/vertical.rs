@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::authority::{EvaluateBatch, VerticalAuthorityJob};
 use quorate_protocols::fedv::messages::VerticalMessage;
-use quorate_protocols::fedv::{label_charge, tree_spec};
+use quorate_protocols::fedv::{label_charge, spec};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Context;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -50,14 +50,15 @@ pub(super) async fn ask(
     routes::reply(done.answer()?)
 }
 
-/// Returns the job that `manifest` names in `trees_of`, if this authority knows it.
+/// Returns the job that `manifest` scores rows with, if this authority knows it.
 ///
-/// What a later job inherits from a training never changes once its scores are open, so the two need no common commit.
+/// The two need no common commit: what trees pass on never changes once their scores are open, and a linear model scores
+/// only with all its parties.
 async fn find_training(
     authority: &SharedAuthority,
     manifest: &Manifest,
 ) -> Result<Option<VerticalAuthorityJob>, Failure> {
-    let Some(id) = tree_spec(manifest).ok().and_then(|trees| trees.trees_of) else {
+    let Some(id) = spec(manifest).ok().and_then(|spec| spec.find_training()) else {
         return Ok(None);
     };
     let id = Hash(id.0);

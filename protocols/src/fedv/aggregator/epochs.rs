@@ -95,6 +95,7 @@ impl VerticalAggregatorJob {
         }
         let passives = u32::try_from(passive(spec, &roster).count()).unwrap_or(u32::MAX);
         if passives < passive_floor(&self.charter.manifest)
+            || (spec.scores_linearly() && roster.len() < spec.blocks.len())
             || self.shown.with(&self.charter.manifest, &roster).is_err()
         {
             return Vec::new();
@@ -124,7 +125,7 @@ impl VerticalAggregatorJob {
         {
             return self.finish(Outcome::Failed(rejection));
         }
-        if !open.align && split.0 < spec.batch {
+        if !open.align && split.0 < spec.count_needed_labels() {
             let why = format!(
                 "{} common rows have a label, but one batch requires {}; lower batch, or add rows",
                 split.0, spec.batch
@@ -189,7 +190,7 @@ impl VerticalAggregatorJob {
 
     /// Why the parties' common rows are not enough to train on, if they are not.
     pub(super) fn too_few_rows(&self, epoch: &Epoch, rows: u64) -> Option<Rejection> {
-        let batch = spec(&self.charter.manifest).map_or(0, |spec| spec.batch);
+        let batch = spec(&self.charter.manifest).map_or(0, VerticalSpec::count_needed_labels);
         if rows >= u64::from(batch.max(1)) {
             return None;
         }

@@ -31,22 +31,24 @@ use crate::wire::{Name, Signed};
 use crate::workload::LabelPrivacy;
 
 impl VerticalAuthorityJob {
-    /// Binds a new job that names `trees_of` to the parties whose scores that `training` has opened (T9). Without this call,
+    /// Binds a new job that only scores rows to the parties whose scores that `training` has opened (T9). Without this call,
     /// such a job gets no key. Other jobs stay as they are.
     ///
     /// # Errors
     /// [`Code::BadManifest`] if this authority has released no scores of the training, or if the job departs from its terms.
     pub fn inherit(&mut self, training: Option<&Self>) -> Result<(), Rejection> {
         let now = spec(&self.manifest)?;
-        let Some(id) = now.trees().and_then(|trees| trees.trees_of) else { return Ok(()) };
+        let Some(id) = now.find_training() else { return Ok(()) };
         let is_scored = |job: &&Self| {
             id == Hex32::from(job.manifest.hash())
-                && tree_spec(&job.manifest).is_ok_and(|trees| trees.trees_of.is_none())
+                && spec(&job.manifest).is_ok_and(|before| {
+                    before.needs_target() && before.trees().is_some() == now.trees().is_some()
+                })
                 && job.shown != ScoreExposure::default()
         };
         let training = training.filter(is_scored).ok_or_else(|| {
             let why = format!(
-                "authority {} knows no finished training of trees with the id {id}; correct trees_of, or train again",
+                "authority {} knows no finished training of this model with the id {id}; correct the id, or train again",
                 self.me
             );
             Rejection::new(Code::BadManifest, why)

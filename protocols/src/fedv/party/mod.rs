@@ -357,6 +357,16 @@ impl VerticalPartyJob {
         self.done
     }
 
+    /// Returns whether the party has begun a batch of the training, and has not finished it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_amid_training(&self) -> bool {
+        self.working.as_ref().is_some_and(|working| {
+            working.open.fields.purpose == super::messages::BatchPurpose::Train
+                && !matches!(working.step, BatchStep::Answered { .. })
+        })
+    }
+
     /// Name of what the party is doing.
     #[must_use]
     pub fn state_name(&self) -> &'static str {
