@@ -26,8 +26,31 @@ def draw_payment(draw: random.Random, month: int) -> str:
     return f"2026-{month:02}-{day:02},{hour},{amount},{age},{sex},{channel},{int(fraud)}"
 
 
+def write_columns(folder: Path) -> None:
+    """Writes three firms' columns about the same people: past loans with their outcome, and June's applicants."""
+    draw, first = random.Random(2), 0
+    for ending, count in (("", 2500), ("-june", 40)):
+        tables = {
+            "lender": ["id,income,amount" + ("" if ending else ",bad")],
+            "bureau": ["id,late_payments,open_loans"],
+            "network": ["id,cash_share,monthly_spend"],
+        }
+        for person in range(first, first + count):
+            income, amount, late, loans, cash, spend = (int(100 * draw.random()) for _ in range(6))
+            risk = (amount - income) / 2 + late + loans / 2 + cash - spend / 2 + 60 * draw.random()
+            label = "" if ending else f",{int(risk > 165)}"
+            rows = [f"{20 + income},{5 + amount}{label}", f"{late / 10},{loans / 10}", f"{cash},{10 * spend}"]
+            for (name, table), row in zip(tables.items(), rows):
+                if name == "lender" or draw.random() < 0.95:
+                    table.append(f"c{person},{row}")
+        for name, table in tables.items():
+            (folder / f"{name}{ending}.csv").write_text("\n".join(table) + "\n")
+        first += count
+
+
 def main() -> None:
-    """Writes two tables for each bank."""
+    """Writes two tables for each bank, and for each firm of a vertical job."""
+    write_columns(Path(sys.argv[1]))
     draw = random.Random(1)
     for bank, counts in ROWS.items():
         for month, name, count in zip((5, 6), ("may", "june"), counts):

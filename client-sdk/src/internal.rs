@@ -13,20 +13,23 @@ pub use quorate_models::internal::{
     infer_schema_file,
 };
 pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
+pub use quorate_models::internal::{JoinedModel, JoinedScore, hide_people};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{
     MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults, find_label_fault,
 };
+pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 
 pub use crate::decision::{DEFAULT_TRAININGS, Decision, Level, MonthlyBudgets, name_month};
 pub use crate::party::connecting::PartySettings;
 pub use crate::party::data::list_findings;
 pub use crate::party::finding::TableFinding;
-pub use crate::party::job_end::{JobEnd, run_to_end};
+pub use crate::party::job_end::{JobEnd, LinearEnd, run_to_end};
 pub use crate::party::own_checks::{
     TableFault, check_columns, check_counted, decline_job, find_table_fault, inspect_table,
     read_table,
 };
 pub use crate::party::owner_rules::{OwnerRules, find_rules, pin_job_schema};
+pub use crate::party::vertical::parts::{LINEAR_SCORES_REVEAL, read_stored_part};
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};

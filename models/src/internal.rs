@@ -37,3 +37,6 @@ pub use crate::table::sketch::{
 };
 pub use crate::table::time_parts::doubt_local_times;
 pub use crate::table::window::OtherMonths;
+pub use crate::vertical::joined::{JoinedModel, JoinedScore, VerticalPart, hide_people};
+pub use crate::vertical::linear_part::LinearPart;
+pub use crate::vertical::plan::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};

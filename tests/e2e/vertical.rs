@@ -10,7 +10,7 @@ use quorate_client::api::{JobOutcome, JobSpec};
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::party::{PartyConfig, PartyError, VerticalFinished};
-use quorate_client::store::Store;
+use quorate_client::store::{Store, folder};
 use quorate_client::vertical::block::features;
 use quorate_crypto::dp::account::{epsilon_zcdp, rho_of_sigma, sigma_for_zcdp};
 use quorate_crypto::merkle::Hash;
@@ -199,7 +199,12 @@ async fn three_parties_train_over_their_columns_and_score_rows() -> Result<()> {
     assert_eq!(start(&world, job, 0).await?.await??.scores, ended[&0].scores);
     for party in PARTIES {
         world.party(party).await?.erase_rows(job, &Outcome::Done).await?;
-        assert_eq!(list_remains(&world.config(party)?.store).await?, [""; 0], "{party}");
+        // Only the party's part of the model stays, for scoring jobs.
+        let store = world.config(party)?.store;
+        assert_eq!(list_remains(&store).await?, ["vertical-weights"], "{party}");
+        let records = folder::records(&store, "vertical-weights").await?;
+        let keys = Vec::from_iter(records.into_iter().map(|record| record.0));
+        assert_eq!(keys, [format!("part/{job}")], "{party}");
     }
     assert!(matches!(start(&world, job, 0).await?.await?, Err(PartyError::Config(_))));
     Ok(())

@@ -293,19 +293,20 @@ fn a_party_sends_no_revealing_scores_without_consent() -> Result<()> {
         };
         let expect_stop = async |mut running: Vec<TreeTask>| {
             let stopped = tokio::time::timeout(PATIENCE, running.remove(2)).await??;
-            let Err(PartyError::Refused(rejection)) = stopped else { panic!("the party goes on") };
-            assert_eq!(rejection.code, Code::PartyLeft);
-            assert!(rejection.detail.contains("your score explains"), "{rejection}");
-            for task in running {
-                let ended = tokio::time::timeout(PATIENCE, task).await??;
-                assert!(!ended.is_ok_and(|ended| ended.outcome == Outcome::Done));
-            }
-            anyhow::Ok(())
+            let Err(PartyError::RevealingScores(why)) = stopped else {
+                panic!("the party goes on")
+            };
+            assert!(why.contains("your score explains"), "{why}");
+            assert!(running.iter().all(|task| !task.is_finished()));
+            anyhow::Ok(running)
         };
-        expect_stop(run(&plan, 0, false).await?.1).await?;
-        let (job, running) = run(&plan, 0, true).await?;
+        let (job, running) = run(&plan, 0, false).await?;
+        let mut running = expect_stop(running).await?;
+        running.push(start(&world, job, (2, table(&plan, 2, 0)?), true).await?);
         end(running).await?;
         let trees = VerticalTrees { trees_of: Some(job.into()), ..plan.trees };
-        expect_stop(run(&TreePlan { trees, ..plan.clone() }, LABELLED, false).await?.1).await
+        let waiting = run(&TreePlan { trees, ..plan.clone() }, LABELLED, false).await?.1;
+        expect_stop(waiting).await?.iter().for_each(TreeTask::abort);
+        Ok(())
     })
 }

@@ -77,6 +77,12 @@ pub enum PartyError {
         /// The job's title.
         title: String,
     },
+    /// This party's scores in a vertical job would give columns away. The party has not left the job.
+    #[error(
+        "{0}. No score was sent, and the job waits for this party until its round times out. To go on, run again with \
+         --seen-alone; to end the job, run `quorate party leave`"
+    )]
+    RevealingScores(String),
     /// The job continues without this party: its owner has to agree first.
     #[error(
         "job {title:?} has opened nothing with your table, and continues without you if enough other parties are there. Too few \

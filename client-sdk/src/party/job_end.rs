@@ -10,12 +10,14 @@ use super::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained,
     describe_lost_rows,
 };
+use super::vertical::find_linear_part;
 use super::{
-    Compiled, Finished, Party, PartyData, PartyError, PaymentsFinished, PaymentsPart,
+    Compiled, Finished, Party, PartyData, PartyError, PartyEvent, PaymentsFinished, PaymentsPart,
     VerticalFinished, VerticalTreesFinished,
 };
 use crate::api::Hex32;
 use crate::table::Table;
+use crate::vertical::rows::list_labelled;
 
 /// What a job has left at a party. The caller saves it, and then [erases the rows](Party::erase_rows).
 #[allow(missing_debug_implementations, reason = "rows are a party's own")]
@@ -35,7 +37,56 @@ pub enum JobEnd {
     /// Trees over columns, and the table that the scores refer to.
     Trees(VerticalTreesFinished, Box<VerticalSpec>, Table),
     /// A linear model over columns, and the table that the scores refer to.
-    Linear(VerticalFinished, Box<VerticalSpec>, Table),
+    Linear(LinearEnd, Box<VerticalSpec>, Table),
+}
+
+/// What a linear vertical job has left at a party.
+#[allow(missing_debug_implementations, reason = "rows are a party's own")]
+pub struct LinearEnd {
+    /// The outcome, and the aligned rows.
+    pub finished: VerticalFinished,
+    /// The party's model file, in JSON.
+    pub document: String,
+    /// At the label holder, the values of the table's rows without a label.
+    pub scores: Vec<(usize, Vec<f64>)>,
+}
+
+/// Warns the label holder of its rows without a label that have got no score.
+fn count_unscored(party: &Party, spec: &VerticalSpec, table: &Table, scored: usize) {
+    let Ok(labelled) = list_labelled(table, spec) else { return };
+    let new = labelled.iter().filter(|has_label| !**has_label).count();
+    if spec.holder == *party.name() && new > scored {
+        let detail = format!(
+            "{} of {new} rows without a label have no score, because another party lacks their \
+             identifier or repeats it, or a cell is unreadable",
+            new - scored
+        );
+        party.report(&PartyEvent::DataNote { detail });
+    }
+}
+
+async fn end_linear(
+    party: &Party,
+    job: Hex32,
+    spec: &VerticalSpec,
+    table: &Table,
+) -> Result<LinearEnd, PartyError> {
+    let finished = party.run_vertical(job.into(), table.clone()).await?;
+    // No job is done without its label holder, whose count omits the last batch of each epoch.
+    if spec.needs_target() && spec.holder != *party.name() {
+        check_trained(&finished)?;
+    }
+    let manifest = party.manifest(job.into()).await?;
+    let part = find_linear_part(&party.inner, &manifest, table, &finished).await?;
+    let sums = finished.scores.iter().filter_map(|(place, sum)| {
+        Some((*finished.rows.get(*place as usize)? as usize, sum.as_slice()))
+    });
+    let scores = part.score_people(table, spec, &Vec::from_iter(sums));
+    let scores = scores.map_err(|error| PartyError::Training(error.into()))?;
+    if finished.outcome == Outcome::Done {
+        count_unscored(party, spec, table, scores.len());
+    }
+    Ok(LinearEnd { finished, document: part.document, scores })
 }
 
 impl JobEnd {
@@ -46,7 +97,7 @@ impl JobEnd {
             Self::Rounds { finished, .. } => &finished.outcome,
             Self::Payments(finished, _) => &finished.outcome,
             Self::Trees(finished, ..) => &finished.outcome,
-            Self::Linear(finished, ..) => &finished.outcome,
+            Self::Linear(end, ..) => &end.finished.outcome,
         }
     }
 }
@@ -85,13 +136,12 @@ pub fn run_to_end(party: &Party, job: Hex32, data: PartyData) -> Compiled<'_, Jo
                 let finished = party.run_vertical_trees(job.into(), table.clone()).await?;
                 if finished.outcome == Outcome::Done {
                     check_scored(&finished)?;
+                    count_unscored(party, &spec, &table, finished.scores.len());
                 }
                 JobEnd::Trees(finished, spec, table)
             }
             PartyData::Columns(spec, table) => {
-                let finished = party.run_vertical(job.into(), table.clone()).await?;
-                check_trained(&finished)?;
-                JobEnd::Linear(finished, spec, table)
+                JobEnd::Linear(end_linear(party, job, &spec, &table).await?, spec, table)
             }
         })
     })

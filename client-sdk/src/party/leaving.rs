@@ -29,6 +29,8 @@ impl PartyError {
             Self::Training(_) => Some(Code::PartyLeft),
             Self::SeenAlone { .. } => Some(Code::BelowMinima),
             Self::Repeated { .. } | Self::OtherParties { .. } => Some(Code::LabelReuse),
+            // Its owner may still consent.
+            Self::RevealingScores(_) => None,
             // The aggregator has left it out already.
             Self::LeftOut { .. }
             | Self::Config(_)

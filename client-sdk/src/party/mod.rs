@@ -72,7 +72,7 @@ mod tag_keys;
 mod totals;
 mod training;
 mod trusted;
-mod vertical;
+pub(crate) mod vertical;
 mod waiting;
 pub(crate) mod worse_model;
 

@@ -19,7 +19,7 @@ use super::plaintext_reference::alone;
 use super::words::figure;
 
 /// Fewer held-out rows, or of two classes fewer of one, tell nothing.
-const LEAST_ROWS: usize = 10;
+pub(crate) const LEAST_ROWS: usize = 10;
 
 /// Times the odds of a case in a party's own rows from which the odds that the joint model expects are doubtful.
 const MOST_TIMES_OWN: f64 = 5.0;
@@ -211,7 +211,7 @@ impl ModelQuality {
         Self { average_precision, recall, auc: auc.unwrap_or(plain.auc), log_loss }
     }
 
-    fn of(chances: &[Vec<f64>], labels: &[usize], is_binary: bool) -> Self {
+    pub(crate) fn of(chances: &[Vec<f64>], labels: &[usize], is_binary: bool) -> Self {
         let Metrics { auc, log_loss, .. } = Metrics::of_chances(chances, labels);
         if !is_binary {
             return Self { average_precision: None, recall: None, auc, log_loss };

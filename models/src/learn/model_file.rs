@@ -122,8 +122,10 @@ impl ModelFile {
             LearnError::Data(if keys.get("party").is_some() && keys.get("features").is_some() {
                 format!(
                     "{shown} is one party's part of a vertical model, which can score rows only within its job (`quorate party \
-                     --scores`)"
+                     --scores`, `quorate job create --predict`)"
                 )
+            } else if keys["kind"] == "vertical" {
+                format!("{shown} is a vertical model, which only `quorate predict` reads, with a table for each party")
             } else {
                 format!("{shown} is not a model file ({error}); `quorate job result JOB --json` writes one")
             })

@@ -6,6 +6,8 @@ use quorate_protocols::workload::{
     Block, Column, ColumnPart, LabelPrivacy, TargetKind, VerticalSpec,
 };
 
+use serde::{Deserialize, Serialize};
+
 use crate::learn::LearnError;
 use crate::learn::data::{ColumnReader, Table, UnusableValues};
 use crate::table::LevelIndex;
@@ -23,7 +25,7 @@ pub fn features(
     rows: &[usize],
     trained: &[bool],
 ) -> Result<PartyFeatures, LearnError> {
-    read_features(table, block, (rows, trained), None)
+    read_features(table, block, (rows, trained), None, &mut Vec::new())
 }
 
 /// Returns the features of `rows` as the model of `spec` takes them: standardised over these rows, or in bins.
@@ -36,7 +38,30 @@ pub fn model_features(
     block: &Block,
     rows: &[usize],
 ) -> Result<PartyFeatures, LearnError> {
-    read_features(table, block, (rows, &vec![true; rows.len()]), spec.bins())
+    code_features(table, spec, block, rows, &mut Vec::new())
+}
+
+/// How the numbers of a column become features.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum NumberCode {
+    Standard {
+        mean: f64,
+        deviation: f64,
+    },
+    /// The upper ends of all bins but the last.
+    Bins(Vec<f64>),
+}
+
+/// Returns the features of `rows` by the `codes` of the columns. Fits missing codes to these rows,
+/// and adds them.
+pub(super) fn code_features(
+    table: &Table,
+    spec: &VerticalSpec,
+    block: &Block,
+    rows: &[usize],
+    codes: &mut Vec<NumberCode>,
+) -> Result<PartyFeatures, LearnError> {
+    read_features(table, block, (rows, &vec![true; rows.len()]), spec.bins(), codes)
 }
 
 fn read_features(
@@ -44,10 +69,15 @@ fn read_features(
     block: &Block,
     (rows, trained): (&[usize], &[bool]),
     bins: Option<u32>,
+    codes: &mut Vec<NumberCode>,
 ) -> Result<PartyFeatures, LearnError> {
     let mut parts = Vec::new();
-    for column in &block.columns {
-        parts.extend(one_column(table, column, (rows, trained), bins)?);
+    for (number, column) in block.columns.iter().enumerate() {
+        let (own, code) = one_column(table, column, (rows, trained), bins, codes.get(number))?;
+        parts.extend(own);
+        if number == codes.len() {
+            codes.push(code);
+        }
     }
     let count = parts.iter().map(|part| part.width).sum();
     let values = (0..rows.len()).flat_map(|row| {
@@ -92,7 +122,8 @@ fn one_column(
     column: &Column,
     (rows, trained): (&[usize], &[bool]),
     bins: Option<u32>,
-) -> Result<Vec<OnePart>, LearnError> {
+    known: Option<&NumberCode>,
+) -> Result<(Vec<OnePart>, NumberCode), LearnError> {
     let mut reader = ColumnReader::new(table, column)?;
     let (mut numbers, mut levels) = (Vec::new(), Vec::new());
     for row in rows {
@@ -100,24 +131,29 @@ fn one_column(
         numbers.extend(number);
         levels.extend(level.map(|level| (level as usize, 1.0)));
     }
-    let parts = column.kind.parts().map(|part| {
-        if let (ColumnPart::Number { .. }, Some(bins)) = (&part, bins) {
-            let cuts = quantile_cuts(&numbers, bins);
-            let bin = |x: &f64| (cuts.partition_point(|cut| cut < x), 1.0);
-            return OnePart { width: bins as usize, values: numbers.iter().map(bin).collect() };
+    let code = known.cloned().unwrap_or_else(|| match bins {
+        Some(bins) => NumberCode::Bins(quantile_cuts(&numbers, bins)),
+        None => {
+            let (mean, deviation) = moments(&numbers, trained);
+            NumberCode::Standard { mean, deviation }
         }
-        let width = usize::try_from(part.features()).unwrap_or(usize::MAX);
-        let values = match part {
-            ColumnPart::Number { .. } => {
-                let (mean, deviation) = moments(&numbers, trained);
-                let standard = |x| if deviation > 0.0 { (x - mean) / deviation } else { 0.0 };
-                numbers.iter().map(|x| (0, standard(*x))).collect()
-            }
-            ColumnPart::Levels(_) => core::mem::take(&mut levels),
-        };
-        OnePart { width, values }
     });
-    Ok(parts.collect())
+    let parts = column.kind.parts().map(|part| {
+        let width = usize::try_from(part.features()).unwrap_or(usize::MAX);
+        match (part, &code) {
+            (ColumnPart::Number { .. }, NumberCode::Bins(cuts)) => {
+                let bin = |x: &f64| (cuts.partition_point(|cut| cut < x), 1.0);
+                let width = bins.unwrap_or(1) as usize;
+                OnePart { width, values: numbers.iter().map(bin).collect() }
+            }
+            (ColumnPart::Number { .. }, &NumberCode::Standard { mean, deviation }) => {
+                let standard = |x| if deviation > 0.0 { (x - mean) / deviation } else { 0.0 };
+                OnePart { width, values: numbers.iter().map(|x| (0, standard(*x))).collect() }
+            }
+            (ColumnPart::Levels(_), _) => OnePart { width, values: core::mem::take(&mut levels) },
+        }
+    });
+    Ok((parts.collect(), code))
 }
 
 /// Returns the upper ends of all bins but the last. A bin includes its upper end, so equal ends leave a bin empty.

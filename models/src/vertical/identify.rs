@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 
 use chrono::{Datelike as _, NaiveTime};
+use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::psi::IdentifierHash;
 use quorate_protocols::workload::VerticalSpec;
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,7 @@ use unicode_normalization::UnicodeNormalization;
 use zeroize::Zeroizing;
 
 use crate::learn::LearnError;
+use crate::learn::identifiers::text::is_valid_iban;
 use crate::table::{Cell, CellType, DateOrder, Stamp, Table, whole_digits};
 
 /// Most columns of one identifier.
@@ -206,12 +208,17 @@ impl IdentifierRule {
 
     /// The identifier of each row, `None` where one of its columns is empty.
     ///
-    /// Whole numbers and times match by value. Columns are kept apart, so that `ab, c` and `a, bc` differ.
+    /// Whole numbers, times and IBANs match by value. Columns are kept apart, so that `ab, c` and `a, bc` differ.
     ///
     /// # Errors
     /// [`LearnError::Data`] when a column is not in the table, or there are none or too many.
     pub fn identifiers(&self, table: &Table) -> Result<Vec<Option<IdentifierHash>>, LearnError> {
         self.of_rows(table, IdentifierHash::of)
+    }
+
+    /// Returns a value for each row that is equal for equal identifiers. It never leaves the party.
+    pub(super) fn list_keys(&self, table: &Table) -> Result<Vec<Option<Hash>>, LearnError> {
+        self.of_rows(table, |columns| hash_parts("quorate/identifier-key/1", columns))
     }
 
     /// What `make` makes of the identifying columns of each row, `None` where one of them is empty.
@@ -228,7 +235,13 @@ impl IdentifierRule {
         let spell = |row: usize, at: usize| {
             let (rule, text) = (&self.columns[at], table.text(row, positions[at]));
             match rule.characters {
-                Characters::All => rule.apply(&spell_value(text, orders[at], positions.len() == 1)),
+                Characters::All => {
+                    let mut own = rule.apply(&spell_value(text, orders[at], positions.len() == 1));
+                    if own.contains([' ', '-', '.', '/']) && is_valid_iban(&own) {
+                        own.retain(|letter| letter.is_ascii_alphanumeric());
+                    }
+                    own
+                }
                 _ => rule.apply(text),
             }
         };
@@ -284,6 +297,8 @@ mod tests {
         for (id, expected) in [
             ("1.2345678E7", "12345678"),
             ("1.0E7", "10000000"),
+            ("DE89 3704 0044 0532 0130 00", "de89370400440532013000"),
+            ("DE88 3704 0044 0532 0130 00", "de88 3704 0044 0532 0130 00"),
             ("100010,00", "100010"),
             ("100,000", "100,000"),
             ("12,50", "12,50"),

@@ -3,8 +3,13 @@
 //! As in [other jobs](crate::learn::fit) a row whose columns cannot be read is left out: it counts as one without
 //! an identifier, so that no other party finds it. A row's target never decides this.
 //!
+//! If the label holder repeats an identifier, one of these rows stands for all, so no other party learns how often a person
+//! occurs. Any other party leaves such rows out.
+//!
 //! Of more rows than `max_rows` those are compared whose identifiers have the lowest hashes. So all parties draw the same
 //! rows, and one more row in a table replaces at most one other.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::psi::IdentifierHash;
@@ -21,6 +26,8 @@ use crate::learn::fit::{key, left_out, lowest, readable_rows, too_many};
 pub struct OwnRows {
     /// Of each row that is compared its place in the table, where not all are.
     chosen: Option<Vec<usize>>,
+    /// The label holder's further rows of a person, by the row that stands for them.
+    repeats: BTreeMap<usize, Vec<usize>>,
     /// What identifies each of them; nothing for one that is left out.
     pub identifiers: Vec<Option<IdentifierHash>>,
     /// What their owner should know, as sentences.
@@ -67,8 +74,15 @@ impl OwnRows {
                 *identifier = None;
             }
         }
+        let mut repeats = BTreeMap::new();
+        if spec.holder == *name {
+            repeats = group_repeats(table, spec, &readable)?;
+            repeats.values().flatten().for_each(|row| identifiers[*row] = None);
+        }
         let mut chosen = None;
-        if identifiers.len() as u64 > spec.max_rows {
+        let repeated = BTreeSet::from_iter(repeats.values().flatten());
+        let people = Vec::from_iter(all.into_iter().filter(|row| !repeated.contains(row)));
+        if people.len() as u64 > spec.max_rows {
             let seed = hash_parts("quorate/chosen-rows/seed/1", &[&encode(spec)]).0;
             let keys = rule.of_rows(table, |columns| key(&[&[&seed[..]], columns].concat()))?;
             // Rows that nobody can find come last.
@@ -80,8 +94,18 @@ impl OwnRows {
             notes.push(too_many(rows.len(), identifiers.len()));
             identifiers = rows.iter().map(|row| identifiers[*row].take()).collect();
             chosen = Some(rows);
+        } else if !repeats.is_empty() {
+            // The others learn the length of the list.
+            identifiers = people.iter().map(|row| identifiers[*row].take()).collect();
+            chosen = Some(people);
         }
-        Ok(Self { chosen, identifiers, notes })
+        Ok(Self { chosen, repeats, identifiers, notes })
+    }
+
+    /// Returns a row of the table, and the further rows that it stands for.
+    #[doc(hidden)]
+    pub fn list_represented(&self, row: usize) -> impl Iterator<Item = usize> {
+        [row].into_iter().chain(self.repeats.get(&row).into_iter().flatten().copied())
     }
 
     /// The place in the table of a row that was compared.
@@ -89,6 +113,40 @@ impl OwnRows {
         let chosen = self.chosen.as_ref().and_then(|chosen| chosen.get(row as usize));
         chosen.map_or(row, |place| u32::try_from(*place).unwrap_or(u32::MAX))
     }
+}
+
+/// Returns for each row of the label holder's table whether the job trains on it.
+///
+/// # Errors
+/// [`LearnError::Data`] if a training lacks its target.
+#[doc(hidden)]
+pub fn list_labelled(table: &Table, spec: &VerticalSpec) -> Result<Vec<bool>, LearnError> {
+    let target = spec.needs_target().then(|| table.position(&spec.target)).transpose()?;
+    let has_label = |row| target.is_some_and(|target| !table.cell(row, target).is_missing());
+    Ok((0..table.rows()).map(has_label).collect())
+}
+
+/// Groups the readable rows that share an identifier, under the row that stands for them.
+///
+/// Trees open the others' score of every common row, so the first row with a label stands for a
+/// person. A linear job scores only rows without a label, so it prefers those.
+///
+/// # Security
+/// The choice does not depend on the value of a label, and the others' sums hold one label of a person.
+fn group_repeats(
+    table: &Table,
+    spec: &VerticalSpec,
+    readable: &[bool],
+) -> Result<BTreeMap<usize, Vec<usize>>, LearnError> {
+    let labelled = list_labelled(table, spec).unwrap_or_else(|_| vec![false; table.rows()]);
+    let keys = IdentifierRule::of(spec).list_keys(table)?.into_iter().enumerate();
+    let rank = |(row, key): (usize, Option<_>)| {
+        Some((key.filter(|_| readable[row])?, labelled[row] != spec.trees().is_some(), row))
+    };
+    let mut rows = Vec::from_iter(keys.filter_map(rank));
+    rows.sort_unstable();
+    let groups = rows.chunk_by(|a, b| a.0 == b.0).filter(|group| group.len() > 1);
+    Ok(groups.map(|group| (group[0].2, group[1..].iter().map(|row| row.2).collect())).collect())
 }
 
 /// Checks that no feature or identifier reads the target's column, where the label noise would not cover it.
@@ -230,6 +288,17 @@ mod tests {
         spec.blocks[0].columns[0].name = "ID".into();
         let error = OwnRows::new(&table, &spec, &spec.blocks[0].party).err().unwrap();
         assert!(error.to_string().contains("is an identifier"), "{error}");
+    }
+
+    #[test]
+    fn one_row_stands_for_each_person_at_the_label_holder() {
+        let table = Table::parse(b"id,x,t\na,1,\nA,2,7\nb,3,1\na,4,9\n").unwrap();
+        let trees = holder_spec().with_trees(quorate_protocols::workload::VerticalTrees::default());
+        for (spec, expected) in [(holder_spec(), [0, 1, 3]), (trees, [1, 3, 0])] {
+            let own = OwnRows::new(&table, &spec, &spec.holder).unwrap();
+            assert_eq!(Vec::from_iter(own.list_represented(expected[0])), expected);
+            assert_eq!(own.identifiers.len(), 2);
+        }
     }
 
     /// The numbers of the people whose rows are compared.

@@ -24,6 +24,7 @@ mod model;
 mod output_file;
 mod party;
 mod predict;
+mod predict_joined;
 mod remarks;
 mod rotation;
 mod rows;
@@ -141,9 +142,9 @@ enum Command {
     /// Describe a table's columns without its rows, and merge the parties' schemas.
     Schema(schema::SchemaArgs),
     /// Create, list, show, watch and cancel jobs, and fetch their results.
-    Job(job::JobArgs),
+    Job(Box<job::JobArgs>),
     /// Score rows with a trained model.
-    Predict(predict::PredictArgs),
+    Predict(Box<predict::PredictArgs>),
     /// Evaluate a model, compare two models, or export one to ONNX, PMML, SQL or XGBoost.
     Model {
         #[command(subcommand)]
@@ -187,6 +188,7 @@ enum BenchCommand {
     /// Measure one secure sum with one scheme, and compare it with the bare cryptographic primitives.
     Sum(bench::BenchSum),
     Matrix(bench::BenchMatrix),
+    Product(bench::ProductArgs),
     /// Measure one epoch of vertical training, with all roles in this process.
     Vertical(bench::vertical::BenchVertical),
     /// Compare anomaly detection by a payment network alone, with its banks, with noise, and on pooled data.
@@ -227,11 +229,12 @@ async fn dispatch(Cli { global, command }: Cli) -> anyhow::Result<()> {
         Command::Plain(args) => args.run().map(|line| say!("{line}")),
         Command::Bench { what: BenchCommand::Sum(args) } => bench::run(&args),
         Command::Bench { what: BenchCommand::Matrix(args) } => bench::run_matrix(&args, Vec::new()),
+        Command::Bench { what: BenchCommand::Product(args) } => bench::run_products(&args),
         Command::Bench { what: BenchCommand::Vertical(args) } => bench::vertical::run(&args),
         Command::Bench { what: BenchCommand::Payments(args) } => bench::payments::run(&args),
         Command::Data(args) => data::run(&args),
         Command::Schema(args) => schema::run(args),
-        Command::Job(args) => job::run(args).await,
+        Command::Job(args) => job::run(*args).await,
         Command::Train(args) => train::run(*args).await,
         Command::Predict(args) => predict::run(&args),
         Command::Model { what } => model::run(&what).await,

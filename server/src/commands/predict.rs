@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
+use quorate_client::internal::JoinedModel;
 use quorate_client::learn::boost::{OwnCovers, XgboostFile};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
@@ -20,6 +21,7 @@ use quorate_service::commands::StandardOutput;
 
 use super::card::NOISY_FIGURES;
 use super::output_file::output_file;
+use super::predict_joined;
 use super::rows::{number, texts, write};
 use super::unusable::UnusableLimits;
 
@@ -32,6 +34,11 @@ pub(super) struct PredictArgs {
     /// Table to score, with the model's columns, in CSV, xlsx or Parquet format: a file, a folder of parts, or - for
     /// standard input.
     rows: PathBuf,
+    /// Tables of the other parties, for a model of `quorate train --identifier`. Every row of the label holder then gets
+    /// a line, with a score or a note. Flags for alerts, reasons and schemas do not apply.
+    #[arg(value_name = "MORE")]
+    #[arg(conflicts_with_all = ["id", "schema", "alerts", "precision", "amount", "reasons", "contributions", "features", "add"])]
+    partners: Vec<PathBuf>,
     /// Output file for the scores. The default is standard output.
     #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     out: Option<PathBuf>,
@@ -92,9 +99,9 @@ enum TreeChoice {
 /// # Errors
 /// When a file can't be read, or the rows do not fit the model.
 pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
-    let same = |out: &PathBuf| {
-        out.canonicalize().is_ok_and(|out| args.rows.canonicalize().is_ok_and(|rows| rows == out))
-    };
+    let files = Vec::from_iter([&args.rows].into_iter().chain(&args.partners));
+    let inputs = Vec::from_iter(files.iter().filter_map(|file| file.canonicalize().ok()));
+    let same = |out: &PathBuf| out.canonicalize().is_ok_and(|out| inputs.contains(&out));
     ensure!(
         !args.out.as_ref().is_some_and(same),
         "--out names the input file; choose a different file for the scores"
@@ -102,16 +109,21 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     let is_inside = |out: &PathBuf| {
         let folder =
             std::path::absolute(out).ok().and_then(|out| out.parent()?.canonicalize().ok());
-        folder.zip(args.rows.canonicalize().ok()).is_some_and(|(own, rows)| own.starts_with(rows))
+        folder.is_some_and(|own| inputs.iter().any(|rows| own.starts_with(rows)))
     };
     ensure!(
         !args.out.as_ref().is_some_and(is_inside),
         "--out is inside the table's folder and would become one of its parts; choose another folder"
     );
+    if let Some(model) = JoinedModel::read(&args.model)? {
+        let options = args.table.options();
+        return predict_joined::run(&model, files, &options, &args.limits, || open_output(args));
+    }
     if let Some(column) = &args.add {
         return add(args, column);
     }
     let model = ModelDocument::read(&args.model)?;
+    ensure!(args.partners.is_empty(), "this model scores one table; remove the others");
     ensure!(
         model.scores(&Dataset::empty()).is_ok(),
         "{} is not a model but the result of another kind of job; after tuning, create the job that `quorate \
@@ -177,14 +189,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         write_features(path, &model, &data.select(&rows))?;
     }
 
-    let out: Box<dyn Write> = match &args.out {
-        Some(path) => {
-            let file = std::fs::File::create(path);
-            Box::new(file.with_context(|| format!("cannot write {}", path.display()))?)
-        }
-        None => Box::new(StandardOutput),
-    };
-    let mut writer = csv::Writer::from_writer(out);
+    let mut writer = csv::Writer::from_writer(open_output(args)?);
     // Of two classes the second's score says all.
     let shown: Vec<usize> =
         if classes.len() == 2 { vec![1] } else { (0..classes.len().max(1)).collect() };
@@ -218,6 +223,12 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         writer.write_record(first.chain(values).chain(loss).chain(why))?;
     }
     writer.flush().context("cannot write the scores")
+}
+
+fn open_output(args: &PredictArgs) -> anyhow::Result<Box<dyn Write>> {
+    let Some(path) = &args.out else { return Ok(Box::new(StandardOutput)) };
+    let file = std::fs::File::create(path);
+    Ok(Box::new(file.with_context(|| format!("cannot write {}", path.display()))?))
 }
 
 /// Returns the reasons of rows, for sealed trees with the covers beside the model's file.

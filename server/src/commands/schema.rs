@@ -101,6 +101,22 @@ pub(super) struct ColumnFlags {
     keep: Vec<String>,
 }
 
+impl ColumnFlags {
+    /// Returns the flags about one of several tables with different columns.
+    pub(super) fn narrow(&self, has_column: impl Fn(&str) -> bool, has_target: bool) -> Self {
+        let mut own = self.clone();
+        own.positive = own.positive.filter(|_| has_target);
+        for names in [&mut own.categorical, &mut own.numeric, &mut own.ignore, &mut own.keep] {
+            names.retain(|name| has_column(name));
+        }
+        own
+    }
+
+    pub(super) fn list_columns(&self) -> impl Iterator<Item = &String> {
+        self.categorical.iter().chain(&self.numeric).chain(&self.ignore).chain(&self.keep)
+    }
+}
+
 /// The schema of one table, and what its owner should know.
 pub(super) struct InferredSchema {
     pub(super) schema: SchemaDocument,

@@ -48,6 +48,7 @@ mod stores;
 mod tables;
 mod traces;
 mod train;
+mod two_commands;
 mod two_party_trees;
 mod unlearning;
 mod verified_models;

@@ -5,10 +5,12 @@
 //! [`VerticalPartyJob::requests`] says. Work that is repeated after a crash gives the same bytes.
 
 mod batches;
+pub(crate) mod parts;
 mod rows;
 mod service;
 pub(super) mod trees;
 
+use parts::{LINEAR_SCORES_REVEAL, check_revealed, keep_linear_part, load_linear_part};
 use rows::align_rows;
 use service::{look, mark, submit, tell};
 use std::collections::{BTreeMap, HashSet};
@@ -16,6 +18,7 @@ use std::sync::Arc;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
+use quorate_models::internal::LinearPart;
 use quorate_protocols::fedv::executor::BatchOpening;
 use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, Targets, decisions};
 use quorate_protocols::fedv::party::{VerticalPartyEvent, VerticalPartyJob, VerticalPartyOutput};
@@ -157,6 +160,12 @@ pub(super) async fn run(
     party.check_not_erased(&job).await?;
     let known = Host::<VerticalPartyJob>::load(&party.store, MACHINE, &id).await?;
     let admitted = admit(party, job, known.as_ref().map(|machine| machine.manifest())).await?;
+    if tree_spec(admitted.manifest()).is_ok() {
+        let why = "the job's model is boost; call run_vertical_trees";
+        return Err(PartyError::Config(why.to_owned()));
+    }
+    let manifest = Arc::clone(admitted.manifest());
+    let earlier = load_linear_part(party, &manifest).await?;
     let (machine, rows) = match known {
         Some(machine) => {
             let rows = party.store.require_record(ROWS, &id).await?;
@@ -164,10 +173,10 @@ pub(super) async fn run(
             (machine, rows)
         }
         None => {
-            if tree_spec(admitted.manifest()).is_ok() {
-                return Err(PartyError::Config(
-                    "the job's model is boost; call run_vertical_trees".to_owned(),
-                ));
+            match &earlier {
+                Some(part) => check_revealed(party, &part.revealed, false)?,
+                None if spec(&manifest)?.holder == party.name || party.is_seen_alone() => {}
+                None => party.report(&PartyEvent::DataNote { detail: LINEAR_SCORES_REVEAL.into() }),
             }
             can_pay(party, &job, admitted.manifest()).await?;
             let AlignedParty { machine, said, rows } = align_rows(party, &admitted, &table).await?;
@@ -178,8 +187,35 @@ pub(super) async fn run(
         }
     };
     TableMemory::pin_columns(&party.store, &id, &table).await?;
-    let mut run = VerticalRun::with(party, admitted, machine, rows, &table).await?;
-    run.until_end().await
+    let mut run =
+        VerticalRun::with(party, admitted, machine, rows, &table, earlier.as_ref()).await?;
+    let finished = run.until_end().await?;
+    // Only the aggregator says that the job is done, so it could withhold one party's last step.
+    let has_trained = finished.batches > 0 || spec(&manifest)?.holder == party.name;
+    let is_whole = has_trained && !run.machine.is_amid_training();
+    if earlier.is_none() && finished.outcome == Outcome::Done && is_whole {
+        let part =
+            LinearPart::new(&manifest, &party.name, &table, &finished.rows, &finished.weights);
+        let part = part.map_err(learn)?;
+        keep_linear_part(party, &job, &part).await?;
+        check_revealed(party, &part.revealed, true)?;
+    }
+    Ok(finished)
+}
+
+/// Returns the part with which a party has ended a linear job: that of the training, if the job only
+/// scores rows.
+pub(super) async fn find_linear_part(
+    party: &PartyCore,
+    manifest: &Manifest,
+    table: &Table,
+    finished: &VerticalFinished,
+) -> Result<LinearPart, PartyError> {
+    let VerticalFinished { rows, weights, .. } = finished;
+    match load_linear_part(party, manifest).await? {
+        Some(part) => Ok(part),
+        None => LinearPart::new(manifest, &party.name, table, rows, weights).map_err(learn),
+    }
 }
 
 /// Adds the writes that erase a job's aligned rows, ciphertexts, weights and scores.
@@ -225,6 +261,7 @@ impl<'a> VerticalRun<'a> {
         machine: Host<VerticalPartyJob>,
         rows: Vec<u32>,
         table: &Table,
+        earlier: Option<&LinearPart>,
     ) -> Result<Self, PartyError> {
         let (job, manifest) = (admitted.id(), Arc::clone(admitted.manifest()));
         let spec = spec(&manifest)?;
@@ -233,16 +270,20 @@ impl<'a> VerticalRun<'a> {
             Rejection::new(Code::UnknownParty, "the job names no columns of this party")
         })?;
         // The features are standardised over all aligned rows, with or without a label.
-        let features = block::model_features(table, spec, block, &own).map_err(learn)?;
-        let holder = spec.holder == party.name;
-        let targets = match holder {
+        let features = match earlier {
+            Some(part) => part.read_features(table, &own),
+            None => block::model_features(table, spec, block, &own),
+        };
+        let (features, holder) = (features.map_err(learn)?, spec.holder == party.name);
+        let targets = match holder && spec.needs_target() {
             true => Some(block::fill_targets(table, spec, &own).map_err(learn)?.0),
             false => None,
         };
         let id = job.to_string();
-        let weights = match party.store.get_record(WEIGHTS, &id).await? {
-            Some(bytes) => postcard::from_bytes(&bytes).map_err(|_| StoreError::BadNumber)?,
-            None => {
+        let weights = match (earlier, party.store.get_record(WEIGHTS, &id).await?) {
+            (Some(part), _) => part.weights.clone(),
+            (_, Some(bytes)) => postcard::from_bytes(&bytes).map_err(|_| StoreError::BadNumber)?,
+            (None, None) => {
                 let own = Participant {
                     me: &party.name,
                     identity: &party.keys.identity,

@@ -225,7 +225,7 @@ pub(super) async fn aligned(
     let info = bulk_info(&common);
     let reader = download(party.http.connections(), &base, &info, blobs, &space, &quick()).await?;
     let bytes = reader.read_range(0..common.len).await?;
-    let aligned = own_tags.align(&bytes, spec.batch.max(1)).map_err(|e| {
+    let aligned = own_tags.align(&bytes, spec.count_needed_labels().max(1)).map_err(|e| {
         let rejection = Rejection::new(Code::BelowFloor, e.to_string());
         match e {
             quorate_crypto::psi::PsiError::TooFew { .. } => rejection,

@@ -8,7 +8,7 @@
 pub(crate) mod column;
 mod names;
 mod people;
-mod text;
+pub(crate) mod text;
 
 #[cfg(test)]
 mod tests;

@@ -244,6 +244,11 @@ fn iban_at(text: &str) -> Option<Iban<'_>> {
     Some(Iban { is_valid: remainder == 1, rest })
 }
 
+/// Returns whether a text is a valid IBAN and nothing else.
+pub(crate) fn is_valid_iban(text: &str) -> bool {
+    iban_at(text).is_some_and(|iban| iban.is_valid && iban.rest.is_empty())
+}
+
 /// Whether a text is an IBAN, be its check digits wrong, or has a valid one in it.
 fn has_iban(text: &str) -> bool {
     if iban_at(unlabelled(text)).is_some_and(|iban| iban.rest.is_empty()) {

@@ -145,7 +145,48 @@ fn run_both<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce() 
     })
 }
 
+/// Returns the trainer of a last model, and its rows.
+fn prepare(
+    table: &Table,
+    spec: &VerticalSpec,
+    rows: &[usize],
+    others: &[f64],
+) -> Result<(BlendTrainer, Dataset), LearnError> {
+    let own = spec.block(&spec.holder).ok_or(LearnError::State)?.columns.as_slice();
+    let (labels, real) = read_labels(table, spec, rows)?;
+    let classes = match &spec.target_kind {
+        TargetKind::Classes(classes) => classes.clone(),
+        TargetKind::Real { .. } => Vec::new(),
+    };
+    let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
+    let columns = own.iter().cloned().chain([Column { name: OTHERS.to_owned(), kind }]).collect();
+    let schema = Schema { columns, target: spec.target.clone(), classes };
+    let trainer = BlendTrainer { schema, real, is_large: rows.len() > COMPARED_ROWS };
+    Ok((trainer, Dataset { labels, ..read_rows(table, own, rows, others)? }))
+}
+
+/// Returns where the rows end on which settings are tried, and where those end that judge them.
+/// Rows are in a pseudorandom order, so the first ones are a fair sample.
+fn divide_rows(rows: usize) -> (usize, usize) {
+    let end = rows.min(COMPARED_ROWS);
+    (if end / 5 < LEAST_VALIDATION_ROWS { end } else { end - end / 5 }, end)
+}
+
 impl LastModel {
+    /// Trains on the label holder's own columns alone. The model ignores the others' score.
+    pub(in crate::vertical) fn train_alone(
+        table: &Table,
+        spec: &VerticalSpec,
+        rows: &[usize],
+    ) -> Result<Self, LearnError> {
+        let (trainer, all) = prepare(table, spec, rows, &vec![0.0; rows.len()])?;
+        let (seen, end) = divide_rows(rows.len());
+        let [training, validation] =
+            [0..seen, seen..end].map(|own| all.select(&Vec::from_iter(own)));
+        let (_, shapes) = trainer.search(&training, &validation)?;
+        Ok(Self { trees: trainer.blend(vec![(1.0, trainer.train(&shapes, &all)?)]), gain: None })
+    }
+
     /// Trains on the labelled `rows` of the label holder's table, and on the `others`' summed score of each.
     ///
     /// # Errors
@@ -156,22 +197,15 @@ impl LastModel {
         (rows, others): (&[usize], &[f64]),
     ) -> Result<Self, LearnError> {
         let own = spec.block(&spec.holder).ok_or(LearnError::State)?.columns.as_slice();
-        let (labels, real) = read_labels(table, spec, rows)?;
-        let (classes, unit) = match &spec.target_kind {
-            TargetKind::Classes(classes) => (classes.clone(), 1.0),
-            TargetKind::Real { scale, .. } => (Vec::new(), 8.0 * *scale),
+        let (trainer, all) = prepare(table, spec, rows, others)?;
+        let unit = match &spec.target_kind {
+            TargetKind::Classes(_) => 1.0,
+            TargetKind::Real { scale, .. } => 8.0 * *scale,
         };
-        let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
-        let columns =
-            own.iter().cloned().chain([Column { name: OTHERS.to_owned(), kind }]).collect();
-        let schema = Schema { columns, target: spec.target.clone(), classes };
-        let trainer = BlendTrainer { schema, real, is_large: rows.len() > COMPARED_ROWS };
-        let all = Dataset { labels, ..read_rows(table, own, rows, others)? };
+        let real = trainer.real;
         let truth = trainer.read_truth(&all);
 
-        // Aligned rows are in a pseudorandom order, so the first ones are a fair sample.
-        let end = rows.len().min(COMPARED_ROWS);
-        let seen = if end / 5 < LEAST_VALIDATION_ROWS { end } else { end - end / 5 };
+        let (seen, end) = divide_rows(rows.len());
         let select = |from: usize, to: usize| all.select(&(from..to).collect::<Vec<_>>());
         let (training, validation) = (select(0, seen), select(seen, end));
         let (joint, joint_shapes) = trainer.search(&training, &validation)?;

@@ -9,7 +9,9 @@ use std::ops::Range;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::linear::Targets;
-use quorate_protocols::fedv::trees::grow::{DrawnSplit, DrawnTree, LEAF_ONE, TreeColumn};
+use quorate_protocols::fedv::trees::grow::{
+    DrawnSplit, DrawnTree, LEAF_ONE, TreeColumn, TreeGrower,
+};
 use quorate_protocols::fedv::trees::worker::{round_to, scale_labels};
 use quorate_protocols::fedv::trees::{OPENED_BITS, leaf_sigma};
 use quorate_protocols::job::Manifest;
@@ -92,6 +94,16 @@ pub fn find_revealed(
     columns: &[TreeColumn],
     scores: &[i64],
 ) -> Vec<(String, f64)> {
+    let uploaded = scores.iter().take(MEASURED_ROWS).map(|score| round_to(*score, OPENED_BITS));
+    find_revealed_by(names, columns, &Vec::from_iter(uploaded))
+}
+
+/// As [`find_revealed`], for `scores` that are opened as they are.
+pub(super) fn find_revealed_by(
+    names: &[Column],
+    columns: &[TreeColumn],
+    scores: &[i64],
+) -> Vec<(String, f64)> {
     let groups = ScoreGroups::new(scores);
     let count = groups.order.len();
     let of_column = |column: &TreeColumn| {
@@ -134,8 +146,7 @@ struct ScoreGroups {
 
 impl ScoreGroups {
     fn new(scores: &[i64]) -> Self {
-        let scores: Vec<i64> =
-            scores.iter().take(MEASURED_ROWS).map(|score| round_to(*score, OPENED_BITS)).collect();
+        let scores = &scores[..scores.len().min(MEASURED_ROWS)];
         let mut order: Vec<usize> = (0..scores.len()).collect();
         order.sort_by_key(|row| scores[*row]);
         let mut ties: Vec<Range<usize>> = Vec::with_capacity(order.len());
@@ -261,6 +272,14 @@ pub struct TreePart {
 impl TreePart {
     fn columns(&self) -> &[Column] {
         self.spec.block(&self.party).map_or(&[], |block| block.columns.as_slice())
+    }
+
+    /// Returns the score of `rows` as this party uploads it, in units of 1/256.
+    pub(super) fn score(&self, table: &Table, rows: &[usize]) -> Result<Vec<i64>, LearnError> {
+        let settings = *self.spec.trees().ok_or(LearnError::State)?;
+        let columns = read_columns(table, self.columns(), rows)?;
+        let grower = TreeGrower::new(settings, columns, rows.len(), self.trees.clone());
+        Ok(grower.scores().iter().map(|score| round_to(*score, OPENED_BITS)).collect())
     }
 
     /// Returns the name of the party's trees.

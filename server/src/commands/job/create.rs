@@ -29,7 +29,7 @@ use quorate_service::say;
 
 use super::from_schema::{self, JobFlags};
 use super::training_flags::TrainingFlags;
-use super::{asked, budget, outcome_text};
+use super::{asked, budget, outcome_text, vertical};
 use crate::commands::remarks::{RemarkSink, print_remark};
 
 /// Patience with an authority, which this machine may not be allowed to reach.
@@ -44,8 +44,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 pub(super) struct CreateArgs {
     #[arg(
         help = file_help(),
-        required_unless_present_any = ["train", "vertical", "stats", "from", "evaluate", "audit"],
-        conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit"],
+        required_unless_present_any = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict"],
+        conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict"],
         conflicts_with_all = ["model", "rounds", "validation_fraction", "max_rows"]
     )]
     file: Option<PathBuf>,
@@ -64,6 +64,11 @@ pub(super) struct CreateArgs {
     /// A job needs at least three parties, or two with --model boost and --lone-scores.
     #[arg(long, value_name = "PARTY.toml", num_args = 2.., conflicts_with_all = ["validation_fraction", "exact"])]
     vertical: Vec<PathBuf>,
+    /// Finished vertical training whose model scores the label holder's new rows. The same parties
+    /// take part, on the same stores. The job spends no privacy budget.
+    #[arg(long, value_name = "JOB", conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit"])]
+    #[arg(conflicts_with_all = ["parties", "quorum", "scheme", "depth", "learning_rate", "l2", "subsample"])]
+    predict: Option<String>,
     /// Permission for the label holder to see the only other party's score of each row (with
     /// --vertical and two parties). That party must also agree with --seen-alone.
     #[arg(long)]
@@ -192,17 +197,31 @@ pub(super) async fn create(client: &Service, json: bool, args: &CreateArgs) -> a
     announce(client, json, &created).await
 }
 
-/// Creates the job of `quorate job create --train SCHEMA --parties PARTIES`, and returns its id.
+/// The schema files from which `quorate train` creates a job.
+pub(in crate::commands) enum TrainingSchemas {
+    /// The schema of so many parties with the same columns.
+    Shared(PathBuf, u32),
+    /// One file for each party of a vertical job.
+    Vertical(Vec<PathBuf>),
+}
+
+/// Creates the job of `quorate job create --train` or `--vertical`, and returns its id.
 pub(in crate::commands) async fn create_training(
     client: &Service,
-    schema: PathBuf,
-    parties: u32,
+    schemas: TrainingSchemas,
     flags: TrainingFlags,
     tell: &mut RemarkSink<'_>,
 ) -> anyhow::Result<Hex32> {
-    let mut settings = JobFlags::of_parties(parties, None);
-    settings.training = flags;
-    let args = CreateArgs { train: Some(schema), settings, ..CreateArgs::default() };
+    let mut args = CreateArgs::default();
+    match schemas {
+        TrainingSchemas::Shared(file, parties) => {
+            (args.train, args.settings) = (Some(file), JobFlags::of_parties(parties, None));
+        }
+        TrainingSchemas::Vertical(files) => {
+            (args.lone_scores, args.vertical) = (files.len() == 2, files)
+        }
+    }
+    args.settings.training = flags;
     Ok(create_job(client, &args, tell).await?.job)
 }
 
@@ -224,8 +243,9 @@ async fn create_job(
         args.settings.training.epsilon.is_none()
             || args.train.is_some()
             || args.from.is_some()
+            || !args.vertical.is_empty()
             || args.evaluate.len() == 1,
-        "--epsilon requires --train, --from or a single --evaluate; in a job file, write the table [privacy]"
+        "--epsilon requires --train, --vertical, --from or a single --evaluate; in a job file, write the table [privacy]"
     );
     if args.train.is_none() && args.vertical.is_empty() {
         args.settings.warn_of_training_flags(args.from.is_some());
@@ -280,17 +300,18 @@ async fn create_job(
             (None, []) if !args.audit.is_empty() => {
                 from_schema::audit(&args.audit, args.member.as_deref(), &args.settings)?
             }
-            (None, []) => from_schema::vertical(
-                &args.vertical,
-                args.label_holder.as_ref(),
-                args.lone_scores,
-                &args.settings,
-            )?,
+            (None, []) => match &args.predict {
+                Some(job) => vertical::scoring(client, job, &args.settings, tell).await?,
+                None => {
+                    let (files, holder) = (&args.vertical, args.label_holder.as_ref());
+                    vertical::training(files, holder, args.lone_scores, &args.settings, tell)?
+                }
+            },
         }),
     };
     args.keys.apply(&mut draft);
     args.settings.set_privacy(&mut draft, earlier.as_ref())?;
-    args.settings.training.set_tree_keys(&mut draft)?;
+    args.settings.training.set_keys(&mut draft)?;
     // Without an answer the creation fails, because a guess could turn sealed trees into exact
     // ones.
     let sealed_edition = match draft.has_trees() {

@@ -17,22 +17,26 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
+use quorate_protocols::policy::Unit;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    BATCH_PER_FEATURE, Block, Column, ColumnKind, Fairness, LabelPrivacy, Robust, Schema,
-    TargetKind, VerticalModel, VerticalSpec, VerticalTrees, Workload,
+    Column, ColumnKind, Fairness, ModelSpec, Robust, Schema, StepSpec, TrainSpec, Workload,
 };
 use quorate_service::commands::serve::parse_name;
 
 use super::training_flags::TrainingFlags;
 use crate::commands::remarks::{RemarkSink, print_remark};
 
-/// Rows of one party that a vertical job without a file allows.
-const MAX_ROWS: u64 = 1 << 20;
 /// Rows of all parties that an evaluation counts by default, as boosted trees do.
 const ALL_ROWS: u64 = 1 << 32;
-/// Rows of a vertical batch, where the columns ask for no more.
-const BATCH: u64 = 256;
+
+/// Rows of all parties whose clipped steps fit the sums of elgamal.
+const ELGAMAL_ROWS: u64 = 1 << 20;
+/// The steps of a logistic regression with noise. Those of `TrainSpec::steps_for` leave the AUC on
+/// `adult` 0.02 lower.
+const LOGISTIC_ROUNDS: u32 = 60;
+const LOGISTIC_STEPS: StepSpec =
+    StepSpec { unit: Unit::Record, clip: 2.0, learning_rate: 2.0, momentum: 0.9 };
 
 /// What `benches/peers/models.py` has measured.
 const TREES_ARE_BETTER: &str = "the job trains boosted trees, which usually detect more cases than a logistic \
@@ -46,7 +50,7 @@ pub(in crate::commands) struct JobFlags {
     parties: Option<u32>,
     /// Number of parties that every round waits for. The default is all parties, or 2 with --vertical.
     #[arg(long, conflicts_with = "file")]
-    quorum: Option<u32>,
+    pub(super) quorum: Option<u32>,
     /// Category whose groups of people the model must treat alike (with --train and --model logistic, svm or mlp).
     #[arg(long, value_name = "COLUMN", requires = "train", conflicts_with = "validation_fraction")]
     fair: Option<String>,
@@ -86,10 +90,10 @@ impl JobFlags {
             epsilon > 0.0 && epsilon.is_finite(),
             "--epsilon must be a positive number, such as 4"
         );
-        ensure!(
-            draft.train.is_none(),
-            "--epsilon does not apply to this model; use --model boost, or a job file with [train.steps] and [privacy]"
-        );
+        // A vertical job has its own noise, on the labels.
+        if draft.vertical.is_some() {
+            return Ok(());
+        }
         let inherited = earlier.and_then(|model| Some(&model.noise.as_ref()?.data_set));
         let usual = inherited.map_or("default", Name::as_str);
         let month =
@@ -129,6 +133,10 @@ impl JobFlags {
             return model;
         }
         let (model, why) = match (&self.fair, self.groups) {
+            (None, None) if self.training.has_small_words() => (
+                "logistic",
+                "the job trains a logistic regression, because elgamal cannot open the sums of boosted trees",
+            ),
             (None, None) => ("boost", TREES_ARE_BETTER),
             (Some(_), _) => (
                 "logistic",
@@ -152,8 +160,45 @@ impl JobFlags {
         Ok(TrainingRequest { parties, of_all, rounds: self.training.rounds, by: Vec::new() })
     }
 
+    /// Returns a training that can carry the noise of `--epsilon`, and whose sums fit the scheme.
+    fn suit_noise_and_scheme(
+        &self,
+        mut workload: Workload,
+        request: &TrainingRequest,
+    ) -> anyhow::Result<Workload> {
+        let (has_noise, is_narrow) =
+            (self.training.epsilon.is_some(), self.training.has_small_words());
+        ensure!(
+            !(is_narrow && workload.has_boosted_trees()),
+            "the scheme elgamal cannot open the many large sums of boosted trees; use --model id3"
+        );
+        if let Workload::Train(spec) = &mut workload
+            && (has_noise || is_narrow)
+        {
+            let given = [
+                ("--validation-fraction", self.training.validation_fraction.is_some()),
+                ("--groups", self.groups.is_some()),
+                ("--tune", self.tune),
+            ];
+            if let Some((flag, _)) = given.iter().find(|(_, is_given)| *is_given) {
+                bail!("with noise or elgamal, this model trains by clipped steps; remove {flag}");
+            }
+            let mut steps = TrainSpec::steps_for(spec.schema.clone(), spec.model);
+            if let ModelSpec::Logistic { l2 } = &mut steps.model {
+                (*l2, steps.rounds, steps.steps) = (1e-4, LOGISTIC_ROUNDS, Some(LOGISTIC_STEPS));
+            }
+            let rounds = request.rounds.unwrap_or(steps.rounds);
+            *spec = TrainSpec { rounds, max_rows: spec.max_rows, ..steps };
+        }
+        if is_narrow && self.training.max_rows.is_none() {
+            let rows = ELGAMAL_ROWS / u64::from(request.parties.next_power_of_two());
+            workload = with_max_rows(&workload, request.parties, rows)?;
+        }
+        Ok(workload)
+    }
+
     /// Applies `--max-rows`. Without the flag, prints a limit that a table can reach.
-    fn limit_rows(
+    pub(super) fn limit_rows(
         &self,
         workload: Workload,
         parties: u32,
@@ -215,7 +260,7 @@ pub(super) fn training(
     let (request, title) = (settings.wish()?, settings.title(&schema.target));
     let model = settings.trained(tell);
     let usual = USUAL.iter().find(|usual| usual.name == model).context("unknown model")?;
-    let workload = (usual.workload)(schema, &request);
+    let workload = settings.suit_noise_and_scheme((usual.workload)(schema, &request), &request)?;
     let workload = with_real_target(workload, SchemaDocument::read(file)?.real_target())?;
     let workload = settings.limit_rows(workload, request.parties, tell)?;
     let TrainingFlags { rounds, max_rows, .. } = settings.training;
@@ -361,118 +406,4 @@ pub(super) fn audit(
     let models = files.iter().map(|file| ModelFile::read(file)).collect::<Result<Vec<_>, _>>()?;
     let title = models.last().map_or("", |model| model.title.as_str());
     settings.check_of(&format!("audit {title}"), wanted_in_full(&models, member)?)
-}
-
-/// A vertical job of the parties that the files are named after.
-///
-/// # Errors
-/// When not exactly one file has a target, a name is none, or two parties lack trees or `allows_lone_scores`.
-pub(super) fn vertical(
-    files: &[PathBuf],
-    label_holder: Option<&Name>,
-    allows_lone_scores: bool,
-    settings: &JobFlags,
-) -> anyhow::Result<JobSpec> {
-    let (mut blocks, mut identifiers) = (Vec::new(), Vec::new());
-    let mut holder: Option<(Name, String, Vec<String>)> = None;
-    for path in files {
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let party = Name::new(&stem).with_context(|| {
-            format!("{} must have the name of its party, such as bank-1.toml", path.display())
-        })?;
-        let file = PartySchema::read(path)?.adapted();
-        ensure!(
-            !file.identifiers.is_empty(),
-            "{} has no column that identifies a row; infer it with --identifier COLUMN",
-            path.display()
-        );
-        if identifiers.is_empty() {
-            identifiers.clone_from(&file.identifiers);
-        }
-        ensure!(
-            identifiers == file.identifiers,
-            "{} identifies rows by {}, but other files use {}; add a `rename` line to it",
-            path.display(),
-            file.identifiers.join(", "),
-            identifiers.join(", ")
-        );
-        if let Some(target) = file.target.filter(|_| label_holder.is_none_or(|name| *name == party))
-        {
-            if let Some((first, ..)) = &holder {
-                bail!("{first} and {party} both have a target; choose one with --label-holder");
-            }
-            if let Some(class) = &file.positive {
-                eprintln!("note: {class:?} is the positive class");
-            }
-            holder = Some((party.clone(), target, file.classes));
-        }
-        blocks.push(Block { party, columns: file.columns });
-    }
-    let (holder, target, classes) = holder.context(
-        "the label holder has no schema file with a target; infer it with --target COLUMN",
-    )?;
-    blocks.sort_by(|a, b| a.party.cmp(&b.party));
-    let passive = blocks.iter().filter(|block| block.party != holder);
-    let widest = passive.map(Block::features).max().unwrap_or(0);
-    let model = match settings.training.model.as_deref().unwrap_or("logistic") {
-        "logistic" if classes.len() > 2 => VerticalModel::Softmax,
-        "logistic" => VerticalModel::Logistic { taylor: false },
-        "svm" => VerticalModel::Svm,
-        "boost" => {
-            let usual = VerticalTrees::default();
-            VerticalModel::Boost(VerticalTrees {
-                trees: settings.training.rounds.unwrap_or(usual.trees),
-                ..usual
-            })
-        }
-        _ => bail!("a vertical job supports only --model logistic, svm or boost"),
-    };
-    if let [first, second] = blocks.as_slice() {
-        let other = if first.party == holder { &second.party } else { &first.party };
-        ensure!(
-            matches!(model, VerticalModel::Boost(_)),
-            "two parties can train only boosted trees; add --model boost and --lone-scores, or a third party's schema file"
-        );
-        ensure!(
-            allows_lone_scores,
-            "with two parties, {holder} sees the score that {other} gives to each row, and may infer columns from it; allow \
-             this with --lone-scores, or add a third party's schema file"
-        );
-        eprintln!(
-            "note: {holder} will see the score that {other} gives to each row, so {other} must agree with `quorate party \
-             --seen-alone`"
-        );
-    }
-    let title = settings.title(&target);
-    let parties = u32::try_from(blocks.len())?;
-    let spec = VerticalSpec {
-        blocks,
-        holder,
-        target,
-        target_kind: TargetKind::Classes(classes),
-        identifiers,
-        model,
-        l2: 1e-3,
-        selection: 0.0,
-        epochs: settings.training.rounds.unwrap_or(5),
-        batch: u32::try_from(BATCH.max(BATCH_PER_FEATURE * widest).next_power_of_two())?,
-        // Small steps: the noise on the labels, not their number, decides how good a model gets.
-        learning_rate: 0.05,
-        momentum: 0.5,
-        labels: LabelPrivacy::Noise { epsilon: 4.0, delta: 1e-5 },
-        static_features: false,
-        lone_changes: false,
-        max_rows: MAX_ROWS,
-    };
-    eprintln!(
-        "note: noise hides each label within epsilon 4 over the whole job, so with only a few thousand rows the model may be \
-         poor; set `labels` in a job file to change this"
-    );
-    let quorum = settings.quorum.unwrap_or(2);
-    let spec = match model {
-        VerticalModel::Boost(trees) => spec.with_trees(trees),
-        _ => spec,
-    };
-    let workload = settings.limit_rows(Workload::Vertical(spec), parties, &mut print_remark)?;
-    Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, parties, workload) })
 }

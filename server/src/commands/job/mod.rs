@@ -8,6 +8,7 @@ pub(super) mod opened;
 pub(super) mod result;
 pub(super) mod training_flags;
 mod unlearn;
+pub(super) mod vertical;
 mod watch;
 
 use std::path::PathBuf;

@@ -5,7 +5,9 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use quorate_client::internal::JobDraft;
 use quorate_client::learn::learner::{JobPreset, USUAL};
-use quorate_protocols::workload::MIN_TABLE_ROWS;
+use quorate_crypto::schemes;
+use quorate_crypto::sum::Family;
+use quorate_protocols::workload::{MIN_TABLE_ROWS, ModelSpec, VerticalModel};
 
 /// The models that need no settings, each with what it is.
 fn models() -> PossibleValuesParser {
@@ -13,14 +15,23 @@ fn models() -> PossibleValuesParser {
     PossibleValuesParser::new(USUAL.iter().map(value))
 }
 
+fn list_schemes() -> PossibleValuesParser {
+    let all = schemes::all().iter().map(|scheme| scheme.info());
+    PossibleValuesParser::new(all.filter(|info| info.served).map(|info| info.name))
+}
+
 /// Settings of a training. No flag refers to a flag outside this struct, so any command can flatten
 /// it.
 #[derive(Clone, Debug, Default, Args)]
 pub(in crate::commands) struct TrainingFlags {
     /// Model to train. The default is boosted trees, which are sealed if the services allow it, or
-    /// logistic regression in a vertical job.
+    /// logistic regression with elgamal and with --vertical.
     #[arg(long, value_parser = models())]
     pub(in crate::commands) model: Option<String>,
+    /// Encryption of the sums. The default is pad, the functional encryption of HybridAlpha. elgamal
+    /// and paillier are the threshold encryption of the Truex hybrid, and need one authority.
+    #[arg(long, value_parser = list_schemes(), hide_possible_values = true)]
+    pub(in crate::commands) scheme: Option<String>,
     /// Number of training rounds, trees, or passes over the rows. The default depends on the model.
     #[arg(long)]
     pub(in crate::commands) rounds: Option<u32>,
@@ -38,7 +49,8 @@ pub(in crate::commands) struct TrainingFlags {
     #[arg(long)]
     pub(in crate::commands) exact: bool,
     /// Privacy budget that a training or evaluation spends, such as 4. Boosted trees on two classes are then
-    /// private: epsilon bounds what anybody learns about a row. They need thousands of cases.
+    /// private: epsilon bounds what anybody learns about a row. They need thousands of cases. To other
+    /// models, the parties add the noise. In a vertical job, it hides each label, and the default is 4.
     #[arg(long, value_name = "E")]
     pub(in crate::commands) epsilon: Option<f64>,
     /// Column of dates or times. Every party validates boosted trees on its newest rows instead of
@@ -53,13 +65,13 @@ pub(in crate::commands) struct TrainingFlags {
     /// as `amount=1,age=-1`.
     #[arg(long, value_name = "COLUMN=1|-1", value_delimiter = ',', value_parser = parse_direction)]
     monotone: Vec<(String, i8)>,
-    /// Number of levels of splits of a boosted tree, from 1 to 12.
+    /// Number of levels of splits of a tree; for boosted trees from 1 to 12.
     #[arg(long, value_name = "LEVELS")]
     depth: Option<u32>,
-    /// Factor by which each boosted tree is scaled.
+    /// Factor by which each boosted tree, or each step of another model, is scaled.
     #[arg(long, value_name = "FACTOR")]
     learning_rate: Option<f64>,
-    /// Penalty on the leaves of boosted trees.
+    /// Penalty on the leaves of boosted trees, or on the weights of another model.
     #[arg(long, value_name = "WEIGHT")]
     l2: Option<f64>,
     /// Minimum gain of a split of a boosted tree.
@@ -71,6 +83,13 @@ pub(in crate::commands) struct TrainingFlags {
     /// Fraction of the columns that each boosted tree may split, from 0.01 to 1.
     #[arg(long, value_name = "FRACTION")]
     colsample: Option<f64>,
+}
+
+/// Moves the value of a flag into its key.
+fn set<T>(key: &mut T, flag: &mut Option<T>) {
+    if let Some(value) = flag.take() {
+        *key = value;
+    }
 }
 
 fn parse_direction(text: &str) -> Result<(String, i8), &'static str> {
@@ -88,13 +107,58 @@ impl TrainingFlags {
         Self { rounds, depth, validation_fraction, ..Self::default() }
     }
 
-    /// Sets the keys of boosted trees that have a flag, also in a job from a file.
+    /// Returns whether the scheme's key is shared among the parties and one authority.
+    pub(in crate::commands) fn has_threshold_key(&self) -> bool {
+        let scheme = self.scheme.as_deref().and_then(schemes::by_name);
+        scheme.is_some_and(|scheme| scheme.info().family == Family::Threshold)
+    }
+
+    /// Returns whether the scheme can open only small sums.
+    pub(super) fn has_small_words(&self) -> bool {
+        self.scheme.as_deref() == Some("elgamal")
+    }
+
+    /// Sets the keys that have a flag, also in a job from a file.
     ///
     /// # Errors
-    /// If such a flag is given, but the job trains no new boosted trees.
-    pub(in crate::commands) fn set_tree_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
-        let needs_trees = |flag: &str| {
-            format!("--{flag} requires a new training with --model boost; remove the flag")
+    /// If a flag has no meaning in the job.
+    pub(super) fn set_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
+        let mut rest = self.clone();
+        set(&mut draft.scheme, &mut rest.scheme);
+        if let Some(tree) = &mut draft.tree {
+            set(&mut tree.depth, &mut rest.depth);
+        }
+        if let Some(train) = &mut draft.train {
+            let (ModelSpec::Logistic { l2 } | ModelSpec::Mlp { l2, .. } | ModelSpec::Svm { l2 }) =
+                &mut train.model;
+            set(l2, &mut rest.l2);
+            match (train.is_newton(), &mut train.steps) {
+                (_, Some(steps)) => set(&mut steps.learning_rate, &mut rest.learning_rate),
+                (false, None) => set(&mut train.local.learning_rate, &mut rest.learning_rate),
+                (true, None) => {}
+            }
+        }
+        if let Some(spec) = &mut draft.vertical {
+            if let VerticalModel::Boost(trees) = &mut spec.model {
+                set(&mut trees.depth, &mut rest.depth);
+                set(&mut trees.learning_rate, &mut rest.learning_rate);
+                set(&mut trees.l2, &mut rest.l2);
+                set(&mut trees.row_share, &mut rest.subsample);
+            } else {
+                set(&mut spec.learning_rate, &mut rest.learning_rate);
+                set(&mut spec.l2, &mut rest.l2);
+            }
+        }
+        rest.set_tree_keys(draft)
+    }
+
+    fn set_tree_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
+        let is_vertical = draft.vertical.is_some();
+        let needs_trees = |flag: &str| match is_vertical {
+            true => format!("--{flag} has no meaning in this vertical job; remove the flag"),
+            false => {
+                format!("--{flag} requires a new training with --model boost; remove the flag")
+            }
         };
         if self.exact {
             draft.sealed = Some(false);

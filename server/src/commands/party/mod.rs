@@ -26,25 +26,25 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    Decision, JobEnd, OwnerRules, PartySettings, Remark, RemarkKind, RowBlocks, SavedModel,
-    TableFault, TableFinding, WorseModel, decline_job, find_export_faults, find_table_fault,
-    inspect_table, list_findings, read_table, run_to_end, save_model, write_beside,
+    Decision, JobEnd, LinearEnd, OwnerRules, PartySettings, Remark, RemarkKind, RowBlocks,
+    SavedModel, TableFault, TableFinding, WorseModel, decline_job, find_export_faults,
+    find_table_fault, inspect_table, list_findings, read_table, run_to_end, save_model,
+    write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyError,
-    PartyEvent, VerticalFinished,
+    PartyEvent,
 };
 use quorate_client::ports::compute;
 use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
-use quorate_client::table::{Table, TableOrigin, spreadsheet_text, to_numpy};
+use quorate_client::table::{TableOrigin, spreadsheet_text, to_numpy};
 use quorate_client::vertical::part;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::VerticalSpec;
 use quorate_runtime::store::StoreOptions;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_parent};
 use quorate_service::commands::operator_args::{AGGREGATOR, Operator};
@@ -59,6 +59,7 @@ use serde_json::{Value, json};
 use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
+use super::job::vertical::NEEDS_CONSENT;
 use super::output_file::output_file;
 use crate::commands::export_faults::{find_empty_columns, require_review};
 use crate::commands::job_ids::{id_in, one_job, short};
@@ -423,7 +424,7 @@ pub(super) async fn run(mut args: PartyArgs) -> anyhow::Result<()> {
     let is_service = part.keep_running;
     let (status, error) = tokio::select! {
         done = take_part(part) => match done {
-            Err(error) if error.is::<WorseModel>() => (NeedsReview::STATUS.into(), Some(error.to_string())),
+            Err(error) if needs_review(&error) => (NeedsReview::STATUS.into(), Some(error.to_string())),
             done => return done,
         },
         // Training may hold a thread for long; what counts is stored already, or told again by the
@@ -438,6 +439,10 @@ pub(super) async fn run(mut args: PartyArgs) -> anyhow::Result<()> {
         tell(MessageLevel::Error, error);
     }
     std::process::exit(status)
+}
+
+fn needs_review(error: &anyhow::Error) -> bool {
+    error.is::<WorseModel>() || matches!(error.downcast_ref(), Some(PartyError::RevealingScores(_)))
 }
 
 async fn take_part(mut args: Participation) -> anyhow::Result<()> {
@@ -539,6 +544,9 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
             describe_trust(&manifest.workload, authorities)
         );
     }
+    if quorate_protocols::fedv::spec(&manifest).is_ok_and(|spec| spec.holder != *party.name()) {
+        eprintln!("note: {NEEDS_CONSENT}");
+    }
     let findings = inspect_table(party, &manifest, source).await?;
     findings.iter().for_each(|finding| party.report(&finding.to_event()));
     if findings.is_empty() {
@@ -637,21 +645,13 @@ async fn until_end(
         JobEnd::Trees(finished, spec, table) => {
             trees::write_results(party, job, &finished, (&spec, &table), args).await?;
         }
-        JobEnd::Linear(finished, spec, table) => {
+        JobEnd::Linear(LinearEnd { finished, document, scores }, spec, table) => {
             if let Some(file) = args.scores.as_ref().filter(|_| finished.outcome == Outcome::Done) {
-                write(file, &scores(&spec, &finished, &table)?)?;
+                let rows = scores.iter().map(|(row, values)| (row, values.clone()));
+                write(file, trees::to_csv((&spec, &table), &part::outputs(&spec), rows)?)?;
             }
             if let Some(file) = &args.model {
-                let manifest = party.manifest(job.into()).await?;
-                let training_rows = (&table, finished.rows.as_slice());
-                let part = part::document(
-                    &manifest,
-                    &spec,
-                    party.name(),
-                    training_rows,
-                    &finished.weights,
-                )?;
-                keep_result(party, job, &finished.outcome, file, part.to_string().as_bytes())?;
+                keep_result(party, job, &finished.outcome, file, document.as_bytes())?;
             }
             if let (Some(file), Some(replay)) = (&args.insecure_replay, &finished.replay) {
                 write(file, &serde_json::to_string(replay)?)?;
@@ -803,27 +803,6 @@ fn report_kept(party: &Party, file: &Path, place: &Path) {
 
 fn write(file: &Path, text: impl AsRef<[u8]>) -> anyhow::Result<()> {
     replace_file(file, text.as_ref()).with_context(|| format!("cannot write {}", file.display()))
-}
-
-/// The scores of a vertical job as CSV: the row of the label holder's file, from 1, a value per
-/// output (a probability, a decision value where the model has none, or a number in the target's
-/// unit), and what identifies the row.
-fn scores(
-    spec: &VerticalSpec,
-    finished: &VerticalFinished,
-    table: &Table,
-) -> anyhow::Result<String> {
-    let places = spec.identifiers.iter().map(|name| table.position(name));
-    let places = places.collect::<Result<Vec<_>, _>>()?;
-    let names = part::outputs(spec);
-    let header = ["row"].into_iter().chain(names.iter().map(String::as_str));
-    let mut lines = CsvLines::new(header.chain(spec.identifiers.iter().map(String::as_str)))?;
-    for (row, values) in finished.scored(spec) {
-        let values = values.into_iter().map(|value| value.to_string());
-        let ids = places.iter().map(|place| table.text(row, *place).to_owned());
-        lines.add([(row + 1).to_string()].into_iter().chain(values).chain(ids))?;
-    }
-    lines.text()
 }
 
 /// The scores of payments as CSV: the row of the network's file, from 1, the probability that it is

@@ -39,7 +39,7 @@ pub(super) async fn write_results(
 }
 
 /// Returns one line for each row: its number in the party's file, from 1, its values, and its identifiers.
-fn to_csv<'a>(
+pub(super) fn to_csv<'a>(
     (spec, table): (&VerticalSpec, &Table),
     names: &[String],
     rows: impl Iterator<Item = (&'a usize, Vec<f64>)>,

@@ -44,11 +44,8 @@ pub(super) struct Bank {
     pub(super) schema: Option<PathBuf>,
 }
 
-/// Returns the banks and the file with the schema of their job.
-pub(super) async fn prepare(
-    args: &TrainArgs,
-    workspace: &Workspace,
-) -> anyhow::Result<(Vec<Bank>, PathBuf)> {
+/// Returns a bank for each table.
+pub(super) fn list_banks(args: &TrainArgs) -> Vec<Bank> {
     let bank = |(name, file): (String, &PathBuf)| Bank {
         name,
         label: file.display().to_string(),
@@ -56,8 +53,35 @@ pub(super) async fn prepare(
         reading: args.table.words.clone(),
         schema: None,
     };
-    let mut banks: Vec<Bank> =
-        choose_names(&args.files).into_iter().zip(&args.files).map(bank).collect();
+    choose_names(&args.files).into_iter().zip(&args.files).map(bank).collect()
+}
+
+/// Returns the positions of the banks that may have the `target`. A later step reports a table that
+/// cannot be read.
+pub(super) fn list_holders(args: &TrainArgs, banks: &[Bank], target: &str) -> Vec<usize> {
+    let may_hold = |at: &usize| {
+        let columns =
+            TableOrigin::File(banks[*at].data.clone()).columns(&args.table.parsed.options());
+        !columns.is_ok_and(|columns| columns.position(target).is_err())
+    };
+    (0..banks.len()).filter(may_hold).collect()
+}
+
+/// Returns the banks and the file with the schema of their job.
+pub(super) async fn prepare(
+    args: &TrainArgs,
+    workspace: &Workspace,
+) -> anyhow::Result<(Vec<Bank>, PathBuf)> {
+    let mut banks = list_banks(args);
+    if let (Some(target), [_, _, ..], []) = (&args.target, banks.as_slice(), args.schema.as_slice())
+        && let [holder] = list_holders(args, &banks, target).as_slice()
+    {
+        bail!(
+            "only {} has the column {target:?}; if the tables hold different columns of the same \
+             people, name the column that identifies them with --identifier",
+            banks[*holder].label
+        );
+    }
     let bank_schemas = match &args.target {
         Some(target) if args.schema.is_empty() => {
             infer_schemas(args, target, &banks, workspace).await?
@@ -233,26 +257,40 @@ async fn split_table(
             shares[*parts.entry(table.text(row, column)).or_insert(next)].push(row);
         }
     }
-    // The parts are plain CSV, but dates stay as they were written.
-    let dates =
-        whole.reading.iter().filter(|word| word.as_encoded_bytes().starts_with(b"--dates="));
-    let reading: Vec<OsString> = dates.cloned().chain([join_flag("decimal", "point")]).collect();
     let mut banks = Vec::new();
     for (number, share) in (1..).zip(shares) {
-        let name = format!("part-{number}");
-        let data = workspace.locate_in_memory(&format!("{name}.csv"))?;
-        let cells =
-            |row| (0..table.header().len()).map(|column| table.plain(row, column)).collect();
-        rows::write(&data, table.header().to_vec(), share.into_iter().map(cells))?;
-        banks.push(Bank {
-            name,
-            label: format!("part {number} of {}", whole.label),
-            data,
-            reading: reading.clone(),
-            schema: None,
-        });
+        let (name, label) = (format!("part-{number}"), format!("part {number} of {}", whole.label));
+        banks.push(copy_rows(
+            Bank { name, label, ..whole.clone() },
+            &table,
+            &share,
+            &[],
+            workspace,
+        )?);
     }
     Ok(banks)
+}
+
+/// Returns the `bank` with a copy of some `rows` of its `table` in place of its file. The
+/// columns at the positions `verbatim` keep their texts, such as leading zeros.
+pub(super) fn copy_rows(
+    bank: Bank,
+    table: &Table,
+    rows: &[usize],
+    verbatim: &[usize],
+    workspace: &Workspace,
+) -> anyhow::Result<Bank> {
+    // The copy is plain CSV, but dates stay as they were written.
+    let dates = bank.reading.iter().filter(|word| word.as_encoded_bytes().starts_with(b"--dates="));
+    let reading = dates.cloned().chain([join_flag("decimal", "point")]).collect();
+    let data = workspace.locate_in_memory(&format!("{}.csv", bank.name))?;
+    let cell = |row: usize, at: usize| match verbatim.contains(&at) {
+        true => table.text(row, at).to_owned(),
+        false => table.plain(row, at),
+    };
+    let cells = |row: &usize| (0..table.header().len()).map(|at| cell(*row, at)).collect();
+    rows::write(&data, table.header().to_vec(), rows.iter().map(cells))?;
+    Ok(Bank { data, reading, ..bank })
 }
 
 /// Returns an error that names the bank's table once.

@@ -1,6 +1,6 @@
 //! Runs one training job of `quorate train`, with a process for each role.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
@@ -23,7 +23,7 @@ use super::banks::{Bank, name_table};
 use super::flags::join_flag;
 use super::gains::BankGain;
 use super::workspace::Workspace;
-use crate::commands::job::create::create_training;
+use crate::commands::job::create::{TrainingSchemas, create_training};
 use crate::commands::job::outcome_text;
 use crate::commands::job::training_flags::TrainingFlags;
 use crate::commands::remarks::RemarkSink;
@@ -43,6 +43,8 @@ pub(super) struct BankResult {
     pub(super) model: PathBuf,
     pub(super) warnings: Vec<Remark>,
     pub(super) gain: Option<BankGain>,
+    /// In a vertical job, the bank's people whom all others have, and the rest.
+    pub(super) people: Option<[u32; 2]>,
 }
 
 /// The lines of `quorate party --json` that a [`BankResult`] needs.
@@ -51,28 +53,34 @@ pub(super) struct BankResult {
 enum BankEvent {
     DataLost { column: String, unknown: usize, missing: usize, detail: String },
     DataNote { detail: String },
+    RowsCompared { common: u32, unmatched: u32 },
     Compared(JointAndOwn),
     ComparedErrors(JointAndOwnErrors),
 }
 
 impl LocalJob {
-    /// Starts the services in a new `folder`, and creates a training for `banks`.
+    /// Starts the services in a new `folder`, and creates a training.
     pub(super) async fn create(
         workspace: &Workspace,
         folder: &str,
-        schema: &Path,
-        banks: &[Bank],
+        schemas: TrainingSchemas,
         flags: TrainingFlags,
         tell: &mut RemarkSink<'_>,
     ) -> anyhow::Result<Self> {
         let folder = workspace.locate(folder);
-        let fleet = Fleet::start_usual(&workspace.program, &folder).await?;
+        let fleet = match flags.has_threshold_key() {
+            true => Fleet::threshold(&workspace.program, &folder).await?,
+            false => Fleet::start_usual(&workspace.program, &folder).await?,
+        };
         let url = fleet.aggregator.url()?;
         AggregatorClient::at(&url)?.wait_until_ready().await?;
-        let (client, parties) = (Service::at(&url)?, u32::try_from(banks.len())?);
-        let id = create_training(&client, schema.to_owned(), parties, flags, tell).await;
+        let id = create_training(&Service::at(&url)?, schemas, flags, tell).await;
         let followed = AggregatorClient::at(&url)?.follow(id.map_err(shorten_rejection)?).await?;
         Ok(Self { fleet, followed, folder })
+    }
+
+    pub(super) fn locate_store(&self, bank: &Bank) -> PathBuf {
+        self.folder.join(&bank.name).join("store")
     }
 
     /// Lets the banks take part until the job is done. `step` heads the progress.
@@ -186,7 +194,7 @@ fn find_error(log: &str) -> Option<String> {
 }
 
 fn read_result(log: &str, model: PathBuf) -> BankResult {
-    let mut result = BankResult { model, warnings: Vec::new(), gain: None };
+    let mut result = BankResult { model, warnings: Vec::new(), gain: None, people: None };
     // The released event of a note has no kind, so the party also sends the remarks on its table.
     let remarks: Vec<Remark> = decode_lines(log).collect();
     for event in decode_lines(log) {
@@ -202,6 +210,9 @@ fn read_result(log: &str, model: PathBuf) -> BankResult {
             BankEvent::DataNote { detail } => {
                 let typed = remarks.iter().find(|remark| remark.text == detail).cloned();
                 result.warnings.push(typed.unwrap_or_else(|| Remark::warning(detail)));
+            }
+            BankEvent::RowsCompared { common, unmatched } => {
+                result.people = Some([common, unmatched])
             }
             BankEvent::Compared(gain) => result.gain = Some(BankGain::Classes(gain)),
             BankEvent::ComparedErrors(gain) => result.gain = Some(BankGain::Number(gain)),

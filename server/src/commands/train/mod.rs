@@ -5,6 +5,7 @@ mod flags;
 mod gains;
 mod job;
 mod remarks;
+mod vertical;
 mod workspace;
 
 use std::path::{Path, PathBuf};
@@ -32,6 +33,7 @@ pub(super) use self::gains::GainTable;
 use self::job::{BankResult, LocalJob};
 use self::workspace::Workspace;
 use super::dossier::{Dossier, LocalRun, StatedClaims};
+use super::job::create::TrainingSchemas;
 use super::job::training_flags::TrainingFlags;
 use super::output_file::output_file;
 use super::remarks::print_remark;
@@ -68,13 +70,17 @@ pub(super) struct TrainArgs {
     /// Column to predict.
     #[arg(long, value_name = "COLUMN", required_unless_present = "schema")]
     target: Option<String>,
+    /// Column that identifies a person, if the tables hold different columns of the same people.
+    /// The table with the target is the label holder's. Can be repeated.
+    #[arg(long = "identifier", value_name = "COLUMN", conflicts_with_all = ["weight", "customer", "exact"])]
+    identifiers: Vec<String>,
     /// Schema file to use instead of inferring one. Give it once, or once for each table in their
     /// order.
     #[arg(long, value_name = "FILE.toml")]
     #[arg(conflicts_with_all = ["positive", "weight", "customer", "categorical", "numeric", "ignore", "keep"])]
     schema: Vec<PathBuf>,
-    /// Output file for the model. The report goes to FILE.html, and the counts for reasons to
-    /// FILE.covers.json.
+    /// Output file for the model. Unless it is vertical, the report goes to FILE.html, and the counts
+    /// for reasons to FILE.covers.json.
     #[arg(long, value_name = "FILE.json", default_value = "model.json", value_parser = output_file())]
     out: PathBuf,
     /// Output as JSON.
@@ -154,6 +160,7 @@ impl TrainArgs {
 }
 
 /// What the command prints.
+#[derive(Default)]
 struct TrainingSummary {
     banks: Vec<Bank>,
     gains: Vec<Option<BankGain>>,
@@ -186,6 +193,8 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     args.check_paths()?;
     ensure!(
         args.files.len() != 2
+            || !args.identifiers.is_empty()
+            || args.training.has_threshold_key()
             || args.training.epsilon.is_some()
             || args.training.model.as_deref().is_some_and(|model| model != "boost"),
         "boosted trees need three banks, because each of two could subtract its own sums and learn the other's; add a third \
@@ -202,7 +211,7 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         summary = train(&args, &workspace) => summary?,
     };
     drop(workspace);
-    let report = args.locate_report();
+    let report = args.identifiers.is_empty().then(|| args.locate_report());
     if args.json {
         let bank = |(bank, gain): (&Bank, _)| json!({ "name": bank.name, "table": bank.label, "comparison": gain });
         let mut banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
@@ -212,7 +221,8 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         for (bank, precision) in banks.iter_mut().zip(&summary.by_row) {
             bank["by_row_average_precision"] = json!(precision);
         }
-        let [model, report] = [&args.out, &report].map(|file| file.to_string_lossy());
+        let (model, report) =
+            (args.out.to_string_lossy(), report.as_deref().map(Path::to_string_lossy));
         let TrainingSummary { validation, is_trial, .. } = &summary;
         say!(
             "{}",
@@ -220,10 +230,8 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         );
         return Ok(());
     }
-    tell(
-        MessageLevel::Saved,
-        format_args!("wrote {} and {}", args.out.display(), report.display()),
-    );
+    let report = report.map(|file| format!(" and {}", file.display())).unwrap_or_default();
+    tell(MessageLevel::Saved, format_args!("wrote {}{report}", args.out.display()));
     match (summary.tabulate(), &summary.validation) {
         (Some(table), _) => say!("{}", table.to_text()),
         (None, Some(validation)) => say!("All banks together, {validation}"),
@@ -249,18 +257,24 @@ fn listen_for_stop() -> std::io::Result<impl Future<Output = ()>> {
     })
 }
 
+/// Prints a warning about a new job. Its notes repeat the schema's, or explain defaults that
+/// `quorate job create` lets one change.
+fn warn(remark: Remark) {
+    if remark.level == RemarkLevel::Warning {
+        print_remark(remark);
+    }
+}
+
 async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<TrainingSummary> {
+    if !args.identifiers.is_empty() {
+        return Box::pin(vertical::train(args, workspace)).await;
+    }
     let (banks, schema) = banks::prepare(args, workspace).await?;
-    // The notes repeat the schema's, or explain defaults that `quorate job create` lets one change.
-    let mut warn = |remark: Remark| {
-        if remark.level == RemarkLevel::Warning {
-            print_remark(remark);
-        }
-    };
+    let schemas = TrainingSchemas::Shared(schema.clone(), u32::try_from(banks.len())?);
     let flags = args.training.clone();
-    let mut job =
-        LocalJob::create(workspace, "Training", &schema, &banks, flags, &mut warn).await?;
-    let is_trial = !job.followed.manifest().workload.holds_out();
+    let mut job = LocalJob::create(workspace, "Training", schemas, flags, &mut warn).await?;
+    let workload = &job.followed.manifest().workload;
+    let is_trial = !workload.holds_out() && workload.held_out_fault().is_none();
     let is_private = job.followed.manifest().workload.has_private_trees();
     let results = job.run(&banks, "training the model").await?;
     tell_remarks(&banks, results.iter().map(|result| result.warnings.clone()));
@@ -314,7 +328,8 @@ async fn run_trial(
 ) -> Option<Vec<BankResult>> {
     let done = async {
         // The first training has shown the same remarks.
-        let mut job = LocalJob::create(workspace, folder, schema, banks, flags, &mut drop).await?;
+        let schemas = TrainingSchemas::Shared(schema.to_owned(), u32::try_from(banks.len())?);
+        let mut job = LocalJob::create(workspace, folder, schemas, flags, &mut drop).await?;
         job.run(banks, step).await
     }
     .await;

@@ -13,6 +13,7 @@
 //! QUORATE_FLEET_BY=path/to/quorate QUORATE_FLEET_FORMAT=3 cargo test --workspace --test commands -- --ignored released::make
 //! ```
 //!
+//! `format-6-linear-parts` has two parties' stores and model files after a vertical logistic training.
 //! The modules `history` and `external` have the records that such a fleet does not write.
 
 mod external;
@@ -25,7 +26,9 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use fleet::{FleetJob, ReleasedFleet};
-use quorate_tests::testbed::{reserve_ports, wait_until};
+use quorate_client::internal::read_stored_part;
+use quorate_tests::testbed::{Testbed, reserve_ports, wait_until};
+use serde_json::Value;
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 
@@ -78,6 +81,21 @@ fn checked_trees_go_on() -> Result<()> {
 #[test]
 fn trees_with_noisy_splits_go_on() -> Result<()> {
     go_on("6-noisy-sealed", |job| job.kind == "sealed")
+}
+
+#[tokio::test]
+async fn stored_parts_of_a_linear_model_open() -> Result<()> {
+    let folder = Testbed::new(env!("CARGO_BIN_EXE_quorate"));
+    tar(&["-xzf", &fixture("6-linear-parts")], folder.folder())?;
+    let read = |name: &str| std::fs::read_to_string(folder.path(name));
+    let job = serde_json::from_value(read("job")?.into())?;
+    for party in ["lender", "bureau"] {
+        let part = serde_json::to_value(read_stored_part(&folder.path(party), &job).await?)?;
+        let stored = part["Linear"]["document"].as_str().context("a linear part")?;
+        let saved: Value = serde_json::from_str(&read(&format!("{party}.json"))?)?;
+        assert_eq!(serde_json::from_str::<Value>(stored)?, saved);
+    }
+    Ok(())
 }
 
 /// The parties of this format have stored copies of their tables.

@@ -18,6 +18,7 @@ use quorate_protocols::workload::VerticalSpec;
 use serde::de::DeserializeOwned;
 
 use self::steps::TreeRun;
+use super::parts::{check_authorities, check_revealed};
 use super::rows::align_rows;
 use super::{AlignedParty, ROWS, can_pay, learn};
 use crate::api::Hex32;
@@ -29,9 +30,9 @@ use crate::party::{Compiled, Party, PartyCore, PartyError, PartyEvent, off_threa
 use crate::store::Batch;
 use crate::table_memory::TableMemory;
 use crate::vertical::block;
+use crate::vertical::rows::{OwnRows, list_labelled};
 use crate::vertical::trees::{
     LastModel, TreePart, TreeReasons, find_revealed, hash_rows, read_columns, warn_of_rare_class,
-    warn_of_revealed,
 };
 
 /// Kind of the records that hold the machine.
@@ -43,7 +44,7 @@ pub(super) const OTHERS: &str = "vertical-tree-scores";
 /// Kind of the records of the passive parties in whose sum this party's score was, by training job.
 const ROSTERS: &str = "vertical-tree-rosters";
 /// Kind of the records of a finished job's [`TreePart`].
-const PART: &str = "vertical-tree-part";
+pub(super) const PART: &str = "vertical-tree-part";
 
 /// What a job of boosted trees over columns left at a party.
 #[derive(Clone)]
@@ -103,29 +104,6 @@ impl Party {
     }
 }
 
-/// Stops a party whose scores give columns away. It only warns if its owner has consented, or if the job `is_older` than
-/// this rule.
-///
-/// # Security
-/// The others see a party that leaves, without the column. Neutral scores would hide even that, but their sum could then be
-/// another party's own score.
-fn check_revealed(
-    party: &PartyCore,
-    revealed: &[(String, f64)],
-    is_older: bool,
-) -> Result<(), PartyError> {
-    let warnings = revealed.iter().map(warn_of_revealed);
-    if revealed.is_empty() || party.is_seen_alone() || is_older {
-        warnings.for_each(|detail| party.report(&PartyEvent::DataNote { detail }));
-        return Ok(());
-    }
-    let why = format!(
-        "{}. No score was sent. Train with other or more columns, or consent with --seen-alone",
-        warnings.collect::<Vec<_>>().join("; ")
-    );
-    Err(Rejection::new(Code::PartyLeft, why).into())
-}
-
 async fn load<T: DeserializeOwned>(
     party: &PartyCore,
     kind: &str,
@@ -157,7 +135,7 @@ async fn has_reached_scores(
         || load::<BTreeSet<Name>>(party, ROSTERS, &training.to_string()).await?.is_some())
 }
 
-fn list_authorities(manifest: &Manifest) -> Vec<Name> {
+pub(super) fn list_authorities(manifest: &Manifest) -> Vec<Name> {
     manifest.authorities.iter().map(|key| key.name.clone()).collect()
 }
 
@@ -182,16 +160,7 @@ async fn load_earlier(
             "the blocks, identifiers, label holder or target_kind differ from those of job {job}; copy them from its job file"
         )));
     }
-    // Keys may have been rotated since the training. The store binds each name to one authority's succession of keys.
-    let authorities = list_authorities(manifest);
-    if authorities != part.authorities {
-        let join = |names: &[Name]| names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
-        return Err(refuse(format!(
-            "the job has the authorities {}, but job {job} had {}; score with the training's authorities, or train again",
-            join(&authorities),
-            join(&part.authorities)
-        )));
-    }
+    check_authorities(manifest, &job, &part.authorities)?;
     Ok(Some(part))
 }
 
@@ -383,18 +352,8 @@ fn score(
     rows: &[u32],
     ([labelled, unlabelled], others): ([Vec<u32>; 2], Vec<i32>),
 ) -> Result<VerticalTreesFinished, LearnError> {
-    let rows_at = |places: &[u32]| -> Vec<usize> {
-        places
-            .iter()
-            .filter_map(|place| rows.get(*place as usize))
-            .map(|row| *row as usize)
-            .collect()
-    };
-    let others_at = |places: &[u32]| -> Vec<f64> {
-        let scores = places.iter().filter_map(|place| others.get(*place as usize));
-        scores.map(|score| f64::from(*score) / f64::from(1u32 << OPENED_BITS)).collect()
-    };
-    finished.scored = rows_at(&unlabelled);
+    let own_rows = unlabelled.iter().filter_map(|place| rows.get(*place as usize));
+    finished.scored = own_rows.map(|row| *row as usize).collect();
     let part = &mut finished.part;
     if part.party != part.spec.holder {
         return Ok(finished);
@@ -406,12 +365,25 @@ fn score(
             rows.len()
         )));
     }
+    // A person's further rows share the others' score.
+    let job = spec(&finished.manifest).map_err(|_| LearnError::State)?;
+    let (own, has_label) = (OwnRows::new(table, job, &part.party)?, list_labelled(table, job)?);
+    let mut by_label: [(Vec<usize>, Vec<f64>); 2] = Default::default();
+    for place in labelled.iter().chain(&unlabelled).map(|place| *place as usize) {
+        let Some((first, score)) = rows.get(place).zip(others.get(place)) else { continue };
+        for row in own.list_represented(*first as usize) {
+            let (rows, scores) = &mut by_label[usize::from(has_label[row])];
+            rows.push(row);
+            scores.push(f64::from(*score) / f64::from(1u32 << OPENED_BITS));
+        }
+    }
+    let [new, known] = by_label;
     let last = match part.last.take() {
         Some(last) => last,
-        None => LastModel::train(table, &part.spec, (&rows_at(&labelled), &others_at(&labelled)))?,
+        None => LastModel::train(table, &part.spec, (&known.0, &known.1))?,
     };
     let columns = &part.spec.block(&part.party).ok_or(LearnError::State)?.columns;
-    finished.others = others_at(&unlabelled);
+    (finished.scored, finished.others) = new;
     finished.scores = last.score(table, columns, (&finished.scored, &finished.others))?;
     part.last = Some(last);
     Ok(finished)

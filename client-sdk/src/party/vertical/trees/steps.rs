@@ -21,8 +21,9 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::{Name, Signed, encode};
 
+use super::super::parts::check_revealed;
 use super::super::service::{look, mark, submit, tell};
-use super::{OTHERS, ROSTERS, TREES, check_revealed, load, measure_revealed};
+use super::{OTHERS, ROSTERS, TREES, load, measure_revealed};
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::backoff::Backoff;
 use crate::blob::BlobReader;

@@ -1,0 +1,134 @@
+//! Scores rows with a vertical model whose parts are all on this machine.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail, ensure};
+use quorate_client::internal::{JoinedModel, JoinedScore, read_table};
+use quorate_client::party::DataSource;
+use quorate_client::schema_file::SchemaDocument;
+use quorate_client::table::{ReadOptions, Table, TableOrigin, spreadsheet_text};
+use quorate_client::vertical::block::losses;
+use quorate_client::vertical::part::outputs;
+use quorate_protocols::workload::{Block, Schema};
+
+use super::unusable::UnusableLimits;
+
+/// The share of a column's values beyond its range or levels that causes a warning.
+const DOUBTFUL_SHARE: f64 = 0.05;
+
+/// Reads a party's table under the job's names, and fails if it lacks a column of its `schema`.
+pub(super) fn read_party_table(
+    file: &Path,
+    options: ReadOptions,
+    schema: &SchemaDocument,
+    with_target: bool,
+) -> anyhow::Result<Table> {
+    let job = schema.file.adapted();
+    let mut source = DataSource::from(TableOrigin::File(file.to_owned()));
+    let options = options.keeping(&schema.file.identifiers).keeping(&job.identifiers);
+    (source.options, source.own) = (schema.declare_zones(options), schema.file.own());
+    let columns = job.columns.iter().map(|column| &column.name).chain(&job.identifiers);
+    let names = Vec::from_iter(columns.chain(job.target.iter().filter(|_| with_target)));
+    let table = read_table(&source, names.iter().map(|name| name.as_str()))?;
+    names.iter().try_for_each(|name| table.source_position(name).map(drop))?;
+    Ok(table)
+}
+
+fn has_columns(file: &Path, options: &ReadOptions, schema: &SchemaDocument) -> anyhow::Result<()> {
+    let (mut header, job) =
+        (TableOrigin::File(file.to_owned()).columns(options)?, schema.file.adapted());
+    header.adapt(&schema.file.own().for_table(&header))?;
+    let mut names = job.columns.iter().map(|column| &column.name).chain(&job.identifiers);
+    Ok(names.try_for_each(|name| header.source_position(name).map(drop))?)
+}
+
+/// Returns whether a file's name begins with that of a party, as in `bureau-june.csv`.
+fn is_named_after(file: &Path, party: &str) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    name.strip_prefix(party).is_some_and(|rest| !rest.starts_with(char::is_alphanumeric))
+}
+
+/// Returns the table of each party: the file that has its columns, or of several the one with its name.
+fn read_tables(
+    model: &JoinedModel,
+    mut files: Vec<&PathBuf>,
+    options: &ReadOptions,
+) -> anyhow::Result<Vec<Table>> {
+    let (mut tables, parties) = (Vec::new(), model.schemas.len());
+    ensure!(
+        files.len() == parties,
+        "the model needs a table for each of its {parties} parties, but there are {}; add the others",
+        files.len()
+    );
+    for (party, text) in model.schemas.iter().enumerate() {
+        let schema = SchemaDocument::parse(text, "the model's schema")?;
+        let (name, mut faults, mut fitting) = (&model.block(party)?.party, Vec::new(), Vec::new());
+        for (at, file) in files.iter().enumerate() {
+            match has_columns(file, options, &schema) {
+                Ok(()) => fitting.push(at),
+                Err(error) => faults.push(error.to_string()),
+            }
+        }
+        ensure!(!fitting.is_empty(), "no table has the columns of {name}: {}", faults.join("; "));
+        if fitting.len() > 1 {
+            fitting.retain(|at| is_named_after(files[*at], name.as_str()));
+        }
+        let [at] = fitting[..] else {
+            bail!("several tables have the columns of {name}; name its file {name}-SOMETHING.csv");
+        };
+        tables.push(read_party_table(files.remove(at), options.clone(), &schema, false)?);
+    }
+    Ok(tables)
+}
+
+/// Writes a line for every row of the label holder, with its score or the reason why it has none.
+pub(super) fn run(
+    model: &JoinedModel,
+    files: Vec<&PathBuf>,
+    options: &ReadOptions,
+    limits: &UnusableLimits,
+    open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
+) -> anyhow::Result<()> {
+    let (tables, spec) = (read_tables(model, files, options)?, model.spec());
+    let (mut columns, mut lost) = (Vec::new(), Vec::new());
+    for (party, table) in tables.iter().enumerate() {
+        let block: &Block = model.block(party)?;
+        table.notes().iter().for_each(|note| eprintln!("warning: {}: {note}", block.party));
+        columns.extend(block.columns.iter().cloned());
+        lost.extend(losses(table, block)?);
+    }
+    let schema = Schema { columns, target: spec.target.clone(), classes: Vec::new() };
+    limits.check((&schema, &[]), &lost)?;
+    for loss in
+        lost.iter().filter(|loss| loss.share() > DOUBTFUL_SHARE || loss.missing == loss.rows)
+    {
+        eprintln!("warning: {loss}");
+    }
+    let (results, table, names) = (model.score(&tables)?, &tables[0], outputs(spec));
+    if let Some(first) = results.iter().find_map(|result| result.note.as_ref()) {
+        let count = results.iter().filter(|result| result.note.is_some()).count();
+        ensure!(count < results.len(), "no row has a joint score ({first}); correct the tables");
+        eprintln!(
+            "warning: {count} of {} rows have no joint score; the column `note` says why",
+            results.len()
+        );
+    }
+    let places = spec.identifiers.iter().map(|name| table.position(name));
+    let places = places.collect::<Result<Vec<_>, _>>()?;
+    let text = |text: &str| spreadsheet_text(text).into_owned();
+    let mut writer = csv::Writer::from_writer(open()?);
+    let header = spec.identifiers.iter().chain(&names).map(|name| text(name));
+    writer
+        .write_record(["line".to_owned()].into_iter().chain(header).chain(["note".to_owned()]))?;
+    for (row, JoinedScore { values, note }) in results.iter().enumerate() {
+        let mut cells = vec![table.line(row).to_string()];
+        cells.extend(places.iter().map(|place| text(table.text(row, *place))));
+        cells.extend(
+            (0..names.len()).map(|at| values.get(at).map(f64::to_string).unwrap_or_default()),
+        );
+        cells.push(note.clone().unwrap_or_default());
+        writer.write_record(cells)?;
+    }
+    writer.flush().context("cannot write the scores")
+}
