@@ -129,6 +129,7 @@ pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
             coded::<JobEnded>(py, code, text)
         }
         PartyError::Call(call) => of_call(py, call),
+        PartyError::RevealingScores(_) => coded::<Refused>(py, "PARTY_LEFT", error.to_string()),
         PartyError::NameTaken { .. } => coded::<Refused>(py, "NAME_TAKEN", error.to_string()),
         other => misused(py, other),
     }

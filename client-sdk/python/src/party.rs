@@ -8,15 +8,14 @@ use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    JobEnd, OwnerRules, PartySettings, check_counted, decline_job, find_rules, find_table_fault,
-    load_store_key, pin_job_schema, run_to_end,
+    JobEnd, LinearEnd, OwnerRules, PartySettings, check_counted, decline_job, find_rules,
+    find_table_fault, load_store_key, pin_job_schema, run_to_end,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{DataSource, PartyConfig, PartyError};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::store::StoreOptions;
 use quorate_client::table::TableOrigin;
-use quorate_client::vertical::part;
 use quorate_models::internal::wrap_shards;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -303,11 +302,8 @@ async fn take_part(
             party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores, "reasons": reasons })
         }
-        JobEnd::Linear(finished, spec, table) => {
-            let own = (&table, finished.rows.as_slice());
-            let manifest = party.manifest(job.into()).await?;
-            let model = part::document(&manifest, &spec, party.name(), own, &finished.weights)?;
-            let scores: Vec<(usize, Vec<f64>)> = finished.scored(&spec).collect();
+        JobEnd::Linear(LinearEnd { finished, document, scores }, ..) => {
+            let model: Value = serde_json::from_str(&document)?;
             party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores })
         }

@@ -3,7 +3,10 @@
 use pyo3::prelude::*;
 use quorate_client::api::ServiceFeatures;
 use quorate_client::api::{JobFile, JobSpec, KeyCatalog, RENAMED_KEYS};
-use quorate_client::internal::{JobDraft, Services, to_sparse_request};
+use quorate_client::internal::{
+    JobDraft, Services, VerticalMember, VerticalRequest, choose_quorum, plan_vertical,
+    to_sparse_request,
+};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::data::{Hints, LeftOut};
@@ -16,6 +19,7 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaCheck, SchemaDocument};
 use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, WORKLOAD_TABLES, Workload};
 use serde_json::json;
 
@@ -121,6 +125,34 @@ pub(crate) fn join(py: Python<'_>, schemas: &str) -> PyResult<String> {
 pub(crate) fn job_ranges(py: Python<'_>, file: &str) -> PyResult<String> {
     let own: SchemaDocument = serde_json::from_str(file).map_err(|error| misused(py, error))?;
     Ok(json!({ "columns": own.file.columns, "real": own.real_target() }).to_string())
+}
+
+/// Returns the table `[vertical]` of a job, given the parties' names and schemas. All are JSON.
+#[pyfunction]
+pub(crate) fn vertical_table(
+    py: Python<'_>,
+    schemas: &str,
+    holder: Option<&str>,
+    model: Option<&str>,
+    rounds: Option<u32>,
+    epsilon: Option<f64>,
+) -> PyResult<String> {
+    let plan = || -> anyhow::Result<String> {
+        let mut members = Vec::new();
+        for (label, own) in serde_json::from_str::<Vec<(String, SchemaDocument)>>(schemas)? {
+            members.push(VerticalMember { name: Name::new(&label)?, label, schema: own.file });
+        }
+        let holder = holder.map(Name::new).transpose()?;
+        let request = VerticalRequest { label_holder: holder.as_ref(), model, rounds, epsilon };
+        Ok(serde_json::to_string(&plan_vertical(members, &request)?)?)
+    };
+    plan().map_err(|error| misused(py, error))
+}
+
+/// Returns the default quorum of a job, by the key of its workload's table.
+#[pyfunction]
+pub(crate) fn default_quorum(table: &str, parties: u32) -> u32 {
+    choose_quorum(table, parties)
 }
 
 /// The schema of a job on tables that fit this schema file, both as JSON.

@@ -36,7 +36,7 @@ from .party import Job, Party
 from .results import Evaluation, Mean, Model, Number, Opened, Part, Scores, Statistics, Tuned
 from .risk import RiskCounts, RiskTable, count_risk, look_up_risk
 from .schema import Schema
-from .training import train
+from .training import JoinedModel, train
 
 __all__ = [
     "Aggregator",
@@ -52,6 +52,7 @@ __all__ = [
     "Job",
     "JobEnded",
     "JobSpec",
+    "JoinedModel",
     "Local",
     "Mean",
     "Model",

@@ -27,6 +27,7 @@ __all__ = [
     "continuation",
     "declare_weight",
     "decrypt_file",
+    "default_quorum",
     "drift",
     "encrypt_file",
     "evaluation",
@@ -49,6 +50,7 @@ __all__ = [
     "threshold",
     "to_csv",
     "training",
+    "vertical_table",
     "workloads",
     "written_tree_keys",
 ]
@@ -134,6 +136,10 @@ def renamed_keys() -> list[tuple[str, str]]: ...
 def workloads() -> str: ...
 def job_ranges(file: str) -> str: ...
 def job_schema(file: str) -> str: ...
+def vertical_table(
+    schemas: str, holder: str | None, model: str | None, rounds: int | None, epsilon: float | None
+) -> str: ...
+def default_quorum(table: str, parties: int) -> int: ...
 def read_job(text: str) -> tuple[str, str | None]: ...
 def written_tree_keys(text: str) -> list[str] | None: ...
 def settle_sealing(

@@ -51,7 +51,9 @@ def _is_own_command(file: Path) -> bool:
         return False
 
 
-def run(*arguments: str, stdin: str = "", stacklevel: int = 3) -> str:
+def run(
+    *arguments: str, stdin: str = "", stacklevel: int = 3, inherited: Sequence[int] = ()
+) -> str:
     """Runs a command of the program, and returns its standard output.
 
     The command's warnings and notes become Python warnings. If it fails, the function raises `Error` with its message.
@@ -59,6 +61,7 @@ def run(*arguments: str, stdin: str = "", stacklevel: int = 3) -> str:
     done = subprocess.run(
         [path(), _JSON_MESSAGES, *arguments],
         input=stdin,
+        pass_fds=inherited,
         capture_output=True,
         encoding="utf-8",
         env={name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES},

@@ -88,7 +88,8 @@ class JobSpec:
     Args:
         parties: Maximum number of parties in a round.
         title: Title that people see.
-        quorum: Number of parties that must submit. The default is all parties.
+        quorum: Number of parties that must submit. The default is all parties, all banks of a payments job, or 2
+            in a vertical job.
         privacy: Differential privacy, as in the table `[privacy]` of a job file. `epsilon` is the total of the data
             set, or this job's own if `settings` has `"format": 2`.
         settings: Other general keys of a job file, such as `colluders`. They override the arguments.
@@ -114,11 +115,13 @@ class JobSpec:
 
     def to_dict(self) -> dict[str, Any]:
         """Returns the job as a dictionary, with the key names that every aggregator accepts."""
+        table = with_old_keys(self.table())
+        quorum = _core.default_quorum(next(iter(table), ""), self.parties)
         spec = {
             "title": self.title or type(self).__name__.lower(),
             "max_parties": self.parties,
-            "quorum": self.parties if self.quorum is None else self.quorum,
-            **with_old_keys(self.table()),
+            "quorum": quorum if self.quorum is None else self.quorum,
+            **table,
         }
         if self.privacy is not None:
             spec["privacy"] = dict(self.privacy)
@@ -499,15 +502,29 @@ class Vertical(JobSpec):
     """A linear model or boosted trees over columns that different parties hold.
 
     Args:
-        vertical: The table `[vertical]` of a job file.
-        label_holder: Name of the party that holds the labels, if the table does not set it.
+        vertical: The `Schema` of each party by its name, or the table `[vertical]` of a job file.
+        label_holder: Name of the party that holds the labels, if the schemas or the table leave that open.
+        model: With schemas: `logistic` (the default), `svm` or `boost`.
+        rounds: With schemas: the number of trees, or of passes over the rows.
+        epsilon: With schemas: the epsilon of a label. The default is 4.
     """
 
     vertical: Table
     label_holder: str | None = field(default=None, kw_only=True)
+    model: str | None = field(default=None, kw_only=True)
+    rounds: int | None = field(default=None, kw_only=True)
+    epsilon: float | None = field(default=None, kw_only=True)
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[vertical]`."""
+        chosen = (self.model, self.rounds, self.epsilon)
+        if self.vertical and all(isinstance(one, Schema) for one in self.vertical.values()):
+            schemas = json.dumps([(name, dict(one.fields)) for name, one in self.vertical.items()])
+            return {
+                "vertical": json.loads(_core.vertical_table(schemas, self.label_holder, *chosen))
+            }
+        if any(one is not None for one in chosen):
+            raise ValueError("model, rounds and epsilon need schemas; set them in the table")
         holder = _without_none(holder=self.label_holder)
         return {"vertical": with_old_keys(self.vertical) | holder}
 

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import csv
+import io
+import json
 import os
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
 from os import PathLike
 from pathlib import Path
-from typing import Any
+from typing import Any, overload
+
+import numpy as np
+from numpy.typing import NDArray
 
 from . import _core, binary
 from .frames import to_frame
@@ -18,14 +25,86 @@ from .schema import Schema
 SchemaSource = Schema | str | PathLike[str]
 
 
+@dataclass(frozen=True)
+class JoinedModel:
+    """A vertical model with the parts of all parties, as `train` returns it for an `identifier`."""
+
+    document: Mapping[str, Any] = field(repr=False)
+
+    @classmethod
+    def read(cls, path: str | PathLike[str]) -> JoinedModel:
+        """Reads the file of `save`, or of `quorate train --identifier`."""
+        return cls(json.loads(Path(path).expanduser().read_text(encoding="utf-8")))
+
+    def save(self, path: str | PathLike[str]) -> None:
+        """Writes the file that `quorate predict` reads."""
+        Path(path).expanduser().write_text(json.dumps(self.document), encoding="utf-8")
+
+    def scores(self, tables: Sequence[Any]) -> NDArray[np.float64]:
+        """Returns a value for each class and each row of the label holder, or NaN if a row has no score.
+
+        Args:
+            tables: One frame or file for each party. Frames with the same columns need the order of the training.
+        """
+        first, count = 1 + len(self.document["identifiers"]), len(self.document["outputs"])
+        cells = [[cell or "nan" for cell in line[first:-1]] for line in self._predict(tables)]
+        values = np.array(cells, dtype=np.float64).reshape(-1, count)
+        if count > 1:
+            return values
+        return np.hstack([-values if self.document["model"] == "svm" else 1 - values, values])
+
+    def notes(self, tables: Sequence[Any]) -> list[str]:
+        """Returns for each row why it has no score, or only that of its own columns. Other rows get `""`."""
+        return [line[-1] for line in self._predict(tables)]
+
+    def _predict(self, tables: Sequence[Any]) -> list[list[str]]:
+        with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
+            folder, inherited, files = Path(name), list[int](), list[str]()
+            for at, one in _number(tables):
+                if isinstance(one, str | PathLike):
+                    files.append(os.path.expanduser(one))
+                    continue
+                files.append(str(folder / f"bank-{at}.csv"))
+                inherited.append(stack.enter_context(_hold_in_memory(one, Path(files[-1]))))
+            self.save(folder / "model.json")
+            line = ["predict", "--", str(folder / "model.json"), *files]
+            printed = binary.run(*line, stacklevel=4, inherited=inherited)
+        return list(csv.reader(io.StringIO(printed)))[1:]
+
+
+@overload
 def train(
     tables: Any,
     target: str | None = None,
     *,
     schema: SchemaSource | Sequence[SchemaSource] | None = None,
     out: str | PathLike[str] | None = None,
+    identifier: None = None,
     **flags: Any,
-) -> Model:
+) -> Model: ...
+
+
+@overload
+def train(
+    tables: Any,
+    target: str | None = None,
+    *,
+    schema: SchemaSource | Sequence[SchemaSource] | None = None,
+    out: str | PathLike[str] | None = None,
+    identifier: str | Sequence[str],
+    **flags: Any,
+) -> JoinedModel: ...
+
+
+def train(
+    tables: Any,
+    target: str | None = None,
+    *,
+    schema: SchemaSource | Sequence[SchemaSource] | None = None,
+    out: str | PathLike[str] | None = None,
+    identifier: str | Sequence[str] | None = None,
+    **flags: Any,
+) -> Model | JoinedModel:
     """Trains one model on the tables of several banks, and prints each bank's own result beside the joint one.
 
     All roles run on this machine, so the call protects nothing. Frames stay in memory, and the roles end with this
@@ -36,6 +115,7 @@ def train(
         target: Column to predict.
         schema: The schema, or a list with one for each table. By default it is inferred.
         out: File for the model. The report page goes beside it, with the ending `.html`.
+        identifier: Column that identifies a row, if the tables hold different columns of the same people.
         flags: Other flags of `quorate train`, such as `rounds=50`, `ignore=["fold"]` or `exact=True`.
     """
     if target is None and schema is None:
@@ -57,7 +137,7 @@ def train(
             to_frame(one) for _, one in _number(tables) if not isinstance(one, str | PathLike)
         ]
         if schema is None:
-            flags |= _declare_categories(frames, flags)
+            flags |= _declare_categories(frames, flags, identifier)
         given = iter(frames)
         files = [
             store(
@@ -66,23 +146,30 @@ def train(
             for at, one in _number(tables)
         ]
         schemas = [store(one, folder / f"bank-{at}.toml") for at, one in _number(schema)]
-        words = _spell_flags({"target": target, "schema": schemas, "out": model} | flags)
+        words = _spell_flags(
+            {"target": target, "schema": schemas, "out": model, "identifier": identifier} | flags
+        )
         line = ["train", "--until-stdin-closes", *words, "--", *files]
         printed = binary.follow(
             *line, folder=folder, names_result=out is not None, inherited=inherited
         )
         print(printed, end="")
-        return Model.read(model)
+        return Model.read(model) if identifier is None else JoinedModel.read(model)
 
 
-def _declare_categories(frames: list[_core.Frame], flags: Mapping[str, Any]) -> dict[str, Any]:
+def _declare_categories(
+    frames: list[_core.Frame], flags: Mapping[str, Any], identifier: str | Sequence[str] | None
+) -> dict[str, Any]:
     """Returns the flag `categorical` with the frames' categories of numbers, because CSV loses that type."""
     named, numeric = (
         [] if own is None else [own] if isinstance(own, str) else list(own)
         for own in (flags.get("categorical"), flags.get("numeric"))
     )
     coded = {name for frame in frames for name in frame.coded_columns}
-    coded = coded.intersection(*(frame.shape[1] for frame in frames))
+    if identifier is None:
+        coded = coded.intersection(*(frame.shape[1] for frame in frames))
+    else:
+        coded -= {identifier} if isinstance(identifier, str) else set(identifier)
     return {"categorical": [*named, *sorted(coded.difference(",".join(numeric).split(",")))]}
 
 

@@ -1,0 +1,46 @@
+"""Vertical jobs without a job file."""
+
+import tomllib
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import quorate_client as quorate
+
+pytestmark = pytest.mark.filterwarnings("ignore")
+EXAMPLES = Path(__file__).parents[3] / "docs/examples"
+FIRMS = ["lender", "bureau", "network"]
+
+
+def read_tables(ending=""):
+    return [pd.read_csv(EXAMPLES / f"{name}{ending}.csv") for name in FIRMS]
+
+
+def test_two_calls_score_later_rows(tmp_path):
+    model = quorate.train(read_tables(), "bad", identifier="id", model="logistic")
+    later = read_tables("-june")
+    scores, notes = model.scores(later[::-1]), model.notes(later)
+    is_common = later[0]["id"].isin(later[1]["id"]) & later[0]["id"].isin(later[2]["id"])
+    assert list(~np.isnan(scores[:, 1])) == list(is_common) == [note == "" for note in notes]
+
+    past = read_tables()
+    assert abs(np.nanmean(model.scores(past)[:, 1]) - past[0]["bad"].mean()) < 0.01
+    model.save(tmp_path / "model.json")
+    again = quorate.JoinedModel.read(tmp_path / "model.json").scores(later)
+    assert np.array_equal(again, scores, equal_nan=True)
+
+
+def test_schemas_make_a_job_and_the_default_quorum_works():
+    schemas = {
+        name: quorate.Schema.infer(table, "bad" if name == "lender" else None, identifiers=["id"])
+        for name, table in zip(FIRMS, read_tables(), strict=True)
+    }
+    spec = quorate.Vertical(schemas, parties=3, model="boost", rounds=7, epsilon=2)
+    table = spec.table()["vertical"]
+    assert (table["holder"], table["model"]["boost"]["trees"]) == ("lender", 7)
+    assert table["labels"]["noise"]["epsilon"] == 2
+    payments = tomllib.loads((EXAMPLES / "payments.toml").read_text())["payments"]
+    with quorate.local(parties=1, authorities=1) as q:
+        assert q.create(spec) != q.create(quorate.Payments(payments, parties=6))
