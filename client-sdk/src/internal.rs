@@ -6,6 +6,7 @@ pub use quorate_models::internal::RowBlocks;
 pub use quorate_models::internal::is_month;
 pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
+pub use quorate_models::internal::use_clipped_steps;
 pub use quorate_models::internal::write_beside;
 pub use quorate_models::internal::{AdaptEvent, AdaptInput, adapt};
 pub use quorate_models::internal::{

@@ -11,6 +11,7 @@ pub use crate::learn::compare::make_small_trees;
 pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
 pub use crate::learn::fit::{FittedBlocks, check_sharded};
 pub use crate::learn::learner::contribute_blocks;
+pub use crate::learn::presets::use_clipped_steps;
 pub use crate::learn::scaling_check::find_scaling_fault;
 pub use crate::learn::shard_answers::answer_request;
 pub use crate::learn::table_read::read_all_rows;

@@ -32,7 +32,7 @@ pub mod model_file;
 pub mod plaintext_reference;
 pub mod portfolio;
 pub mod positive;
-mod presets;
+pub(crate) mod presets;
 pub mod progress;
 pub mod reasons;
 pub(crate) mod role_column;

@@ -1,6 +1,9 @@
 //! Implements the list of the jobs that need only a schema.
 
-use quorate_protocols::workload::{BayesSpec, Schema, TableSpec, TreeSpec, Workload};
+use quorate_protocols::policy::Unit;
+use quorate_protocols::workload::{
+    BayesSpec, ModelSpec, Schema, StepSpec, TableSpec, TrainSpec, TreeSpec, Workload,
+};
 
 use super::learner::{JobPreset, TrainingRequest};
 use super::{boost, stats, train};
@@ -34,3 +37,20 @@ fn count_rows(schema: Schema, request: &TrainingRequest) -> TableSpec {
 
 /// What needs no model.
 pub const STATISTICS: JobPreset = stats::USUAL;
+
+/// The steps of a logistic regression with noise. Those of `TrainSpec::steps_for` leave the AUC on
+/// `adult` 0.02 lower.
+const LOGISTIC_ROUNDS: u32 = 60;
+const LOGISTIC_STEPS: StepSpec =
+    StepSpec { unit: Unit::Record, clip: 2.0, learning_rate: 2.0, momentum: 0.9 };
+
+/// Makes a linear model or a network train by clipped steps, which can carry noise. Returns false for any other workload.
+pub fn use_clipped_steps(workload: &mut Workload, rounds: Option<u32>) -> bool {
+    let Workload::Train(spec) = workload else { return false };
+    let mut steps = TrainSpec::steps_for(spec.schema.clone(), spec.model);
+    if let ModelSpec::Logistic { l2 } = &mut steps.model {
+        (*l2, steps.rounds, steps.steps) = (1e-4, LOGISTIC_ROUNDS, Some(LOGISTIC_STEPS));
+    }
+    *spec = TrainSpec { rounds: rounds.unwrap_or(steps.rounds), max_rows: spec.max_rows, ..steps };
+    true
+}

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::JobSpec;
-use quorate_client::internal::{JobDraft, Remark, is_month};
+use quorate_client::internal::{JobDraft, Remark, is_month, use_clipped_steps};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::boost::with_real_target;
 use quorate_client::learn::continued::continued;
@@ -17,11 +17,8 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
-use quorate_protocols::policy::Unit;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{
-    Column, ColumnKind, Fairness, ModelSpec, Robust, Schema, StepSpec, TrainSpec, Workload,
-};
+use quorate_protocols::workload::{Column, ColumnKind, Fairness, Robust, Schema, Workload};
 use quorate_service::commands::serve::parse_name;
 
 use super::training_flags::TrainingFlags;
@@ -32,11 +29,6 @@ const ALL_ROWS: u64 = 1 << 32;
 
 /// Rows of all parties whose clipped steps fit the sums of elgamal.
 const ELGAMAL_ROWS: u64 = 1 << 20;
-/// The steps of a logistic regression with noise. Those of `TrainSpec::steps_for` leave the AUC on
-/// `adult` 0.02 lower.
-const LOGISTIC_ROUNDS: u32 = 60;
-const LOGISTIC_STEPS: StepSpec =
-    StepSpec { unit: Unit::Record, clip: 2.0, learning_rate: 2.0, momentum: 0.9 };
 
 /// What `benches/peers/models.py` has measured.
 const TREES_ARE_BETTER: &str = "the job trains boosted trees, which usually detect more cases than a logistic \
@@ -172,9 +164,7 @@ impl JobFlags {
             !(is_narrow && workload.has_boosted_trees()),
             "the scheme elgamal cannot open the many large sums of boosted trees; use --model id3"
         );
-        if let Workload::Train(spec) = &mut workload
-            && (has_noise || is_narrow)
-        {
+        if (has_noise || is_narrow) && use_clipped_steps(&mut workload, request.rounds) {
             let given = [
                 ("--validation-fraction", self.training.validation_fraction.is_some()),
                 ("--groups", self.groups.is_some()),
@@ -183,12 +173,6 @@ impl JobFlags {
             if let Some((flag, _)) = given.iter().find(|(_, is_given)| *is_given) {
                 bail!("with noise or elgamal, this model trains by clipped steps; remove {flag}");
             }
-            let mut steps = TrainSpec::steps_for(spec.schema.clone(), spec.model);
-            if let ModelSpec::Logistic { l2 } = &mut steps.model {
-                (*l2, steps.rounds, steps.steps) = (1e-4, LOGISTIC_ROUNDS, Some(LOGISTIC_STEPS));
-            }
-            let rounds = request.rounds.unwrap_or(steps.rounds);
-            *spec = TrainSpec { rounds, max_rows: spec.max_rows, ..steps };
         }
         if is_narrow && self.training.max_rows.is_none() {
             let rows = ELGAMAL_ROWS / u64::from(request.parties.next_power_of_two());
