@@ -83,11 +83,11 @@ fn the_half_hour_ends_with_a_sum() {
 }
 
 #[test]
-fn a_bank_of_the_tutorial_gets_the_model_with_three_commands() {
-    alone("manual::a_bank_of_the_tutorial_gets_the_model_with_three_commands", |world| {
+fn a_bank_of_the_tutorial_gets_the_model_with_four_commands() {
+    alone("manual::a_bank_of_the_tutorial_gets_the_model_with_four_commands", |world| {
         let (_, page) = TUTORIAL.split_once("\n## Across organisations\n").unwrap();
         let of_bank = blocks(page).into_iter().filter(|(hosts, _)| hosts.contains(&"bank-1"));
-        assert_eq!(of_bank.map(|(_, block)| block.matches("quorate ").count()).sum::<usize>(), 3);
+        assert_eq!(of_bank.map(|(_, block)| block.matches("quorate ").count()).sum::<usize>(), 4);
         let banks = ["bank-1", "bank-2", "bank-3"];
         for bank in banks {
             let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples");
