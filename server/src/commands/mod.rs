@@ -102,6 +102,7 @@ impl Cli {
 }
 
 #[derive(Debug, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "a process has only one")]
 enum Command {
     /// Train one model on several banks' tables, with all roles on this machine.
     ///
@@ -144,7 +145,7 @@ enum Command {
     /// Create, list, show, watch and cancel jobs, and fetch their results.
     Job(Box<job::JobArgs>),
     /// Score rows with a trained model.
-    Predict(Box<predict::PredictArgs>),
+    Predict(predict::PredictArgs),
     /// Evaluate a model, compare two models, or export one to ONNX, PMML, SQL or XGBoost.
     Model {
         #[command(subcommand)]
