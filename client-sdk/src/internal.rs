@@ -3,6 +3,7 @@
 
 pub use quorate_models::internal::LabelCheck;
 pub use quorate_models::internal::RowBlocks;
+pub use quorate_models::internal::code_key;
 pub use quorate_models::internal::is_month;
 pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
@@ -19,12 +20,16 @@ pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{
     MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults, find_label_fault,
 };
+pub use quorate_models::internal::{
+    PaymentFile, PaymentRating, PaymentScore, PaymentsModel, PaymentsRequest, PaymentsSource,
+    compare_in_clear, compare_scores, count_unscored, plan_payments,
+};
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 
 pub use crate::decision::{DEFAULT_TRAININGS, Decision, Level, MonthlyBudgets, name_month};
 pub use crate::party::connecting::PartySettings;
-pub use crate::party::data::list_findings;
+pub use crate::party::data::{JobInput, list_findings};
 pub use crate::party::finding::TableFinding;
 pub use crate::party::job_end::{JobEnd, LinearEnd, run_to_end};
 pub use crate::party::own_checks::{
@@ -32,5 +37,8 @@ pub use crate::party::own_checks::{
     read_table,
 };
 pub use crate::party::owner_rules::{OwnerRules, find_rules, pin_job_schema};
+pub use crate::party::payments::kept::ForestEnd;
+pub use crate::party::payments::labels::{Arrival, LabelJob};
+pub use crate::party::payments::limits::name_accounts;
 pub use crate::party::vertical::parts::{LINEAR_SCORES_REVEAL, read_stored_part};
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
-use quorate_runtime::internal::{PositionCounter, close_limits, is_behind};
+use quorate_runtime::internal::{PositionCounter, StoredForest, close_limits, is_behind};
 
 use crate::backoff::Backoff;
 use crate::machine::log_line;
@@ -33,15 +33,18 @@ async fn reject_behind(store: &Store) -> Result<(), PartyError> {
     Err(Rejection::new(Code::StoreRolledBack, why).into())
 }
 
-/// Closes the budgets and counts of a store that cannot prove itself current, and makes its tables
-/// count as changed. Returns the audit event, which the caller commits with its own reaction.
+/// Closes the budgets and counts of a store that cannot prove itself current, retires its forests,
+/// and makes its tables count as changed. Returns the audit event, which the caller commits with its own reaction.
 pub(crate) async fn close_store(
     store: &Store,
     party: &Name,
     why: &str,
 ) -> Result<Batch, StoreError> {
     close_limits(store).await?;
-    Ok(Batch::new().fact(log_line("", party.as_str(), &AuditEvent::job("store.restored", why))))
+    let forests = StoredForest::list(store, "").await?.into_iter();
+    let retired =
+        forests.fold(Batch::new(), |batch, forest| batch.and(forest.retire(party.as_str())));
+    Ok(retired.fact(log_line("", party.as_str(), &AuditEvent::job("store.restored", why))))
 }
 
 pub(crate) struct PositionExchange<'a> {

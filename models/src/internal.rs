@@ -2,6 +2,7 @@
 //! in any release.
 
 pub use crate::job::draft::JobDraft;
+pub use crate::job::payments::{PaymentsRequest, plan_payments};
 pub use crate::job::resolve::Services;
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
@@ -19,7 +20,11 @@ pub use crate::learn::units::is_mostly_lost;
 pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::month::labels::find_label_fault;
 pub use crate::month::{MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults};
-pub use crate::payments::reader::{read_fit_accounts, read_fit_payments};
+pub use crate::payments::file::{PaymentFile, PaymentScore, compare_scores, count_unscored};
+pub use crate::payments::kept_model::{
+    ForestSeeds, ForestTraining, PaymentRating, PaymentsModel, compare_in_clear, find_count_sigma,
+};
+pub use crate::payments::reader::PaymentsSource;
 pub use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
 };
@@ -38,6 +43,7 @@ pub use crate::table::sketch::{
 };
 pub use crate::table::time_parts::doubt_local_times;
 pub use crate::table::window::OtherMonths;
+pub use crate::table::words::code_key;
 pub use crate::vertical::joined::{JoinedModel, JoinedScore, VerticalPart, hide_people};
 pub use crate::vertical::linear_part::LinearPart;
 pub use crate::vertical::plan::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};

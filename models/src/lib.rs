@@ -11,6 +11,7 @@ pub mod learn;
 mod legacy;
 mod month;
 pub mod numbers;
+mod packed_model;
 pub mod payments;
 mod remark;
 mod replacing;

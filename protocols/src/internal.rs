@@ -5,9 +5,11 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 pub use crate::legacy::budget_limit::BudgetLimit;
+pub use crate::legacy::kept_forest::{ForestId, PaymentsKind};
 pub use crate::legacy::note::NoteFields;
 pub use crate::legacy::phase::JobPhase;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
+pub use crate::pv4fad::ledger::ForestLedger;
 pub use crate::test_seed::find_test_seed;
 pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,

@@ -6,6 +6,7 @@ pub mod accountant;
 pub mod api;
 pub mod blob;
 pub mod clock;
+mod forests;
 pub mod host;
 pub mod identity;
 #[doc(hidden)]

@@ -20,8 +20,8 @@ use crate::journal::{QueryJournal, write_new};
 use crate::parameters::{DIMENSION, PARAMETERS, modulus};
 use crate::table::Answers;
 use crate::wire::{
-    Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes, half, side_byte,
-    take, words,
+    AskedAccount, Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes,
+    half, side_byte, take, words,
 };
 
 const TAG_KEY_FILE: &str = "tag.key";
@@ -231,25 +231,7 @@ impl TfheBank {
                 self.charge(place, hash, &rows.iter().map(|row| &*row.account).collect::<Vec<_>>())?
             }
         }
-        let class = |row: &crate::wire::AskedAccount| {
-            let finding = match header.side() {
-                Side::Ordering => self.book.ordering(&row.account),
-                Side::Beneficiary => self.book.beneficiary(&row.account, &row.name),
-            };
-            finding.severity().class() as u64
-        };
-        let classes: Zeroizing<Vec<u64>> = Zeroizing::new(rows.iter().map(class).collect());
-        let list = self.key.encrypt(&classes);
-        let answer = Header::of_query(
-            MessageKind::FlagAnswer,
-            header.detail,
-            header.key,
-            header.query,
-            rows.len(),
-        )?;
-        let mut bytes = answer.begin(flag_answer_bytes(rows.len()));
-        bytes.extend(list.iter().flat_map(|word| word.to_le_bytes()));
-        Ok(bytes)
+        encrypt_classes(&self.key, &self.book, header, &rows)
     }
 
     /// Counts a new question and has it on disk.
@@ -286,6 +268,34 @@ impl TfheBank {
         tags.into_iter().for_each(|tag| self.answered.add(tag, bits));
         Ok(())
     }
+}
+
+/// Returns the answer to a question about `rows`.
+pub(crate) fn encrypt_classes(
+    key: &TfhePublicKey,
+    book: &AccountBook,
+    header: Header,
+    rows: &[AskedAccount],
+) -> Result<Vec<u8>, Refusal> {
+    let class = |row: &AskedAccount| {
+        let finding = match header.side() {
+            Side::Ordering => book.ordering(&row.account),
+            Side::Beneficiary => book.beneficiary(&row.account, &row.name),
+        };
+        finding.severity().class() as u64
+    };
+    let classes: Zeroizing<Vec<u64>> = Zeroizing::new(rows.iter().map(class).collect());
+    let list = key.encrypt(&classes);
+    let answer = Header::of_query(
+        MessageKind::FlagAnswer,
+        header.detail,
+        header.key,
+        header.query,
+        rows.len(),
+    )?;
+    let mut bytes = answer.begin(flag_answer_bytes(rows.len()));
+    bytes.extend(list.iter().flat_map(|word| word.to_le_bytes()));
+    Ok(bytes)
 }
 
 fn unavailable(error: io::Error) -> Refusal {

@@ -125,6 +125,34 @@ impl OpenedSoFar {
     }
 }
 
+/// A key as it was just made.
+pub(crate) struct FreshKey {
+    pub(crate) key: KeyId,
+    /// The messages with the public key and the evaluation key.
+    pub(crate) public: Vec<u8>,
+    pub(crate) evaluation: Vec<u8>,
+    /// The secret, eight bits to a byte.
+    pub(crate) bits: Zeroizing<Vec<u8>>,
+}
+
+impl FreshKey {
+    /// Makes a key. `tfhe` leaves copies of the secret in this process, which should end soon.
+    pub(crate) fn generate(answers: Answers) -> io::Result<Self> {
+        let client = ClientKey::new(PARAMETERS);
+        let public = CompactPublicKey::new(&client);
+        let server = CompressedServerKey::new(&client);
+        let bits = Zeroizing::new(packed(client.encryption_key().as_ref()));
+        wipe(client)?;
+        let payload = evaluation::payload(server)?;
+        let words = public.into_raw_parts().0.into_container();
+        let (key, public) = TfhePublicKey::message(answers, &words, evaluation::hash(&payload));
+        let mut evaluation =
+            Header::of_key(MessageKind::EvaluationKey, 0, key).begin(payload.len());
+        evaluation.extend(payload);
+        Ok(Self { key, public, evaluation, bits })
+    }
+}
+
 /// The key holder.
 ///
 /// # Security
@@ -159,18 +187,7 @@ impl KeyHolder {
                 return Err(io::Error::new(io::ErrorKind::AlreadyExists, "there is a key already"));
             }
         }
-        let client = ClientKey::new(PARAMETERS);
-        let public = CompactPublicKey::new(&client);
-        let server = CompressedServerKey::new(&client);
-        let bits: Zeroizing<Vec<u8>> = Zeroizing::new(packed(client.encryption_key().as_ref()));
-        wipe(client)?;
-        let payload = evaluation::payload(server)?;
-        let words = public.into_raw_parts().0.into_container();
-        let (key, public) =
-            TfhePublicKey::message(limits.answers, &words, evaluation::hash(&payload));
-        let mut evaluation =
-            Header::of_key(MessageKind::EvaluationKey, 0, key).begin(payload.len());
-        evaluation.extend(payload);
+        let FreshKey { key, public, evaluation, bits } = FreshKey::generate(limits.answers)?;
         write_new(&folder.join(EVALUATION_KEY_FILE), &evaluation, 0o644)?;
         write_new(&folder.join(PUBLIC_KEY_FILE), &public, 0o644)?;
         Self::store(folder, key, limits, &bits)
@@ -214,10 +231,7 @@ impl KeyHolder {
         if rest.len() != DIMENSION / 8 {
             return Err(damaged());
         }
-        let mut secret = Secret::new(Vec::with_capacity(DIMENSION));
-        for byte in rest {
-            secret.expose_mut().extend((0..8).map(|bit| u32::from(byte >> bit & 1)));
-        }
+        let secret = unpack(rest);
         let mut opened = OpenedSoFar::default();
         let journal = QueryJournal::open(&folder.join(JOURNAL_FILE), &header.key.0, |record| {
             opened.replay(record)
@@ -264,11 +278,7 @@ impl KeyHolder {
             }
             None => self.charge(now_s, &header, hash)?,
         }
-        let mut bytes = Header { kind: MessageKind::Opened, ..header }.begin(header.len());
-        let answers = self.limits.answers;
-        let rows = payload.chunks_exact(OPEN_ROW_BYTES);
-        bytes.extend(rows.map(|row| opened_answer(answers, phase(self.secret.expose(), row))));
-        Ok(bytes)
+        Ok(decrypt(&self.secret, self.limits.answers, header, payload))
     }
 
     /// Counts a new question and has it on disk.
@@ -294,6 +304,28 @@ impl KeyHolder {
         self.opened.add(opening, hash);
         Ok(())
     }
+}
+
+/// Returns a secret key with one word per bit.
+pub(crate) fn unpack(bits: &[u8]) -> Secret<Vec<u32>> {
+    let mut secret = Secret::new(Vec::with_capacity(8 * bits.len()));
+    for byte in bits {
+        secret.expose_mut().extend((0..8).map(|bit| u32::from(byte >> bit & 1)));
+    }
+    secret
+}
+
+/// Returns the message with the masked answers of a question.
+pub(crate) fn decrypt(
+    secret: &Secret<Vec<u32>>,
+    answers: Answers,
+    header: Header,
+    payload: &[u8],
+) -> Vec<u8> {
+    let mut bytes = Header { kind: MessageKind::Opened, ..header }.begin(header.len());
+    let rows = payload.chunks_exact(OPEN_ROW_BYTES);
+    bytes.extend(rows.map(|row| opened_answer(answers, phase(secret.expose(), row))));
+    bytes
 }
 
 /// The body of a ciphertext without its mask, modulo 2^32: the answer's place on the torus, and noise. The

@@ -27,7 +27,7 @@
 //! [`CARD`] says what each role learns; `tfhe/README.md` says why. In short: **the key holder
 //! must not collude with the network**, together they read every flag; and the network must follow the protocol, since
 //! nothing proves to the key holder what a ciphertext is: 918 labels of a network that deviates are the secret key
-//! ([`parameters::KEY_BITS`]), and limits below that are of use for some hundred payments only. Messages have no
+//! ([`parameters::KEY_BITS`]), so the program uses each key for at most 128. In this library, messages have no
 //! signatures of their own: each must travel over a channel that authenticates both ends, and that from bank to
 //! network must be sealed, because whoever shows a flag answer to the key holder's key reads it.
 //!
@@ -47,6 +47,8 @@ pub mod holder;
 mod journal;
 pub mod network;
 pub mod parameters;
+#[doc(hidden)]
+pub mod roles;
 pub mod table;
 pub mod wire;
 
@@ -105,7 +107,7 @@ pub const CARD: Card = Card {
          scores) of the secret key or of any encrypted flag that it holds. It can do so as often as it likes. 918 \
          such bits reveal the whole key, and each bit before that costs about a seventh of a bit of the key's \
          128-bit security. The key holder's total limit therefore protects only a key that decrypts at most a few \
-         hundred payments. Beyond that, the network is trusted. The journals show the number of decryptions, but \
+         hundred payments, as the keys of the program do. Beyond that, the network is trusted. The journals show the number of decryptions, but \
          nothing detects this attack.",
         "The key holder generates its keys correctly and decrypts truthfully. A crafted evaluation key can cancel \
          masks or falsify answers, and the key holder can flip any label that it decrypts.",

@@ -1,4 +1,4 @@
-//! `quorate-tfhe`: PV4FAD's label-only mode, measured on generated payments.
+//! `quorate-tfhe`: PV4FAD's label-only mode, on users' files and as a benchmark.
 
 mod bench;
 
@@ -16,6 +16,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum TfheCommand {
+    #[command(flatten)]
+    Role(quorate_tfhe::roles::Role),
     /// Train a forest in the clear on generated payments, predict through bank, network and key holder, and
     /// compare every answer with the plain one.
     Bench(bench::TfheBenchArgs),
@@ -25,6 +27,7 @@ enum TfheCommand {
 
 fn main() -> anyhow::Result<()> {
     match Arguments::parse().command {
+        TfheCommand::Role(role) => role.run(),
         TfheCommand::Bench(args) => bench::run(&args),
         TfheCommand::Card => {
             writeln!(std::io::stdout(), "{}", serde_json::to_string_pretty(&CARD)?)?;

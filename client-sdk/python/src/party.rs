@@ -279,7 +279,7 @@ async fn take_part(
     source: DataSource,
     with_reasons: bool,
 ) -> anyhow::Result<Value> {
-    let data = party.bring(job.into(), source).await?;
+    let data = party.bring_input(job.into(), source).await?;
     let end = run_to_end(party, job, data).await?;
     // A job that has ended without its sum has no model.
     is_done(end.outcome())?;
@@ -306,6 +306,10 @@ async fn take_part(
             let model: Value = serde_json::from_str(&document)?;
             party.erase_rows(job.into(), &finished.outcome).await?;
             json!({ "model": model, "scores": scores })
+        }
+        JobEnd::Forest(end) => {
+            party.erase_rows(job.into(), &end.outcome).await?;
+            json!({ "lines": end.lines })
         }
         JobEnd::Payments(finished, ids) => {
             let network = finished.network.as_ref();

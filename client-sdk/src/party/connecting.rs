@@ -160,6 +160,7 @@ impl PartySettings {
             data_set,
             counting: tokio::sync::Mutex::default(),
             table_turn: Arc::default(),
+            forest_turn: tokio::sync::Mutex::default(),
             marks_small_changes,
             noise_seed: config.noise_seed,
             replayable: config.replayable,

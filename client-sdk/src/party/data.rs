@@ -16,9 +16,7 @@ use crate::vertical::identify::lost_zeros;
 use crate::vertical::rows::OwnRows;
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{
-    Remark, RemarkKind, is_mostly_lost, read_fit_accounts, read_fit_payments,
-};
+use quorate_models::internal::{PaymentFile, PaymentsSource, Remark, RemarkKind, is_mostly_lost};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
@@ -29,6 +27,7 @@ use quorate_protocols::workload::{
 use super::admission::admit;
 use super::admission::table::TableCheck;
 use super::finding::TableFinding;
+use super::payments::limits::warn_of_sample;
 use super::{NetworkTask, Party, PartyError, PartyEvent, PaymentsPart};
 
 /// What a party brings to a job.
@@ -41,6 +40,30 @@ pub enum PartyData {
     Columns(Box<VerticalSpec>, Table),
     /// Its part of a payments job.
     Payments(PaymentsPart),
+}
+
+/// What a party brings to a job, with what [`PartyData`] has no place for.
+#[allow(missing_debug_implementations, reason = "rows are a party's own")]
+#[allow(clippy::large_enum_variant, reason = "a job has one")]
+pub enum JobInput {
+    /// Anything else.
+    Data(PartyData),
+    /// The network's rows in a job of a kept forest.
+    Payments(PaymentFile),
+}
+
+impl From<JobInput> for PartyData {
+    fn from(input: JobInput) -> Self {
+        match input {
+            JobInput::Data(data) => data,
+            JobInput::Payments(PaymentFile { training: mut payments, new }) => {
+                let first = payments.len();
+                payments.extend(new.into_iter().flat_map(|new| new.payment));
+                let score = payments.len() - first;
+                Self::Payments(PaymentsPart::Network(NetworkTask { payments, score }))
+            }
+        }
+    }
 }
 
 /// A party's table, and how it is to be read.
@@ -96,6 +119,12 @@ impl Party {
     /// # Errors
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
     pub async fn bring(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
+        self.bring_input(job, source).await.map(Into::into)
+    }
+
+    /// Implements [`Party::bring`].
+    #[doc(hidden)]
+    pub async fn bring_input(&self, job: Hash, source: DataSource) -> anyhow::Result<JobInput> {
         // A party does not leave a job that is not meant for it.
         self.manifest(job).await?;
         let data = self.enter_and_read(job, source).await;
@@ -126,7 +155,7 @@ impl Party {
         Ok(findings.iter().map(TableFinding::to_event).collect())
     }
 
-    async fn enter_and_read(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
+    async fn enter_and_read(&self, job: Hash, source: DataSource) -> anyhow::Result<JobInput> {
         let job = admit(&self.inner, job.into(), None).await?;
         let table = TableCheck::of_columns(&self.inner, job.manifest(), source).await?;
         // Nobody can tell from the time how much there is to read.
@@ -208,7 +237,7 @@ impl DataSource {
         manifest: &Manifest,
     ) -> anyhow::Result<(PartyData, Vec<PartyEvent>)> {
         let (data, findings) = self.read_with(name, manifest, None).await?;
-        Ok((data, findings.iter().map(TableFinding::to_event).collect()))
+        Ok((data.into(), findings.iter().map(TableFinding::to_event).collect()))
     }
 
     pub(super) async fn read_with(
@@ -216,7 +245,7 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
         memory: Option<TableMemory>,
-    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
+    ) -> anyhow::Result<(JobInput, Vec<TableFinding>)> {
         let (name, manifest) = (name.clone(), manifest.clone());
         // Large files take their time, and a signal must not wait for it.
         crate::ports::compute(move || self.fit(&name, &manifest, memory)).await?
@@ -227,24 +256,35 @@ impl DataSource {
         name: &Name,
         manifest: &Manifest,
         memory: Option<TableMemory>,
-    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
-        match &manifest.workload {
+    ) -> anyhow::Result<(JobInput, Vec<TableFinding>)> {
+        let (origin, options, mapping) = (&self.origin, &self.options, &self.own);
+        let payments = PaymentsSource { origin, options, mapping };
+        let (data, notes) = match &manifest.workload {
+            Workload::Payments(spec) if spec.network == *name && spec.has_kept_forest() => {
+                let banks = spec.banks.iter().filter(|bank| Some(*bank) != spec.find_key_holder());
+                let banks = Vec::from_iter(banks.cloned());
+                let (mut file, notes) = payments.read_file(&banks, !spec.only_scores())?;
+                for new in file.new.iter_mut().filter(|new| new.payment.is_ok()).skip(self.score) {
+                    new.payment = Err("the payment is beyond --score-rows".to_owned());
+                }
+                return Ok((JobInput::Payments(file), notes_of(&notes).collect()));
+            }
             Workload::Payments(spec) if spec.network == *name => {
-                let (payments, notes) =
-                    read_fit_payments(&self.origin, &self.options, &spec.banks)?;
+                let (payments, mut notes) = payments.read_fit_payments(&spec.banks)?;
                 let task = NetworkTask { payments, score: self.score };
-                Ok((PartyData::Payments(PaymentsPart::Network(task)), notes_of(&notes).collect()))
+                notes.extend(warn_of_sample(spec, &task));
+                (PartyData::Payments(PaymentsPart::Network(task)), notes_of(&notes).collect())
             }
             Workload::Payments(_) => {
-                let (accounts, notes) = read_fit_accounts(&self.origin, &self.options)?;
+                let (accounts, notes) = payments.read_fit_accounts()?;
                 let book = AccountBook::new(&accounts);
-                Ok((PartyData::Payments(PaymentsPart::Bank(book)), notes_of(&notes).collect()))
+                (PartyData::Payments(PaymentsPart::Bank(book)), notes_of(&notes).collect())
             }
             Workload::Vertical(spec) => {
                 let (table, units) = self.read_vertical(spec, name)?;
                 let mut notes = self.notes_of_columns(&table, spec, name)?;
                 notes.extend(notes_of(&units));
-                Ok((PartyData::Columns(Box::new(spec.clone()), table), notes))
+                (PartyData::Columns(Box::new(spec.clone()), table), notes)
             }
             _ => {
                 let trainer = CsvTrainer::of(name.clone(), self.origin);
@@ -253,9 +293,10 @@ impl DataSource {
                 memory.into_iter().for_each(|memory| trainer.remember(memory));
                 trainer.check(manifest)?;
                 let notes = list_findings(&trainer);
-                Ok((PartyData::Rounds(Box::new(trainer)), notes))
+                (PartyData::Rounds(Box::new(trainer)), notes)
             }
-        }
+        };
+        Ok((JobInput::Data(data), notes))
     }
 
     /// Returns the table of the party `name` with the job's names and units, and the warnings about

@@ -6,10 +6,13 @@ use quorate_models::internal::RowBlocks;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 
+use super::data::JobInput;
 use super::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained,
     describe_lost_rows,
 };
+use super::payments::kept::ForestEnd;
+use super::payments::run_forest;
 use super::vertical::find_linear_part;
 use super::{
     Compiled, Finished, Party, PartyData, PartyError, PartyEvent, PaymentsFinished, PaymentsPart,
@@ -34,6 +37,8 @@ pub enum JobEnd {
     },
     /// A payments job, and the id of each of the network's payments.
     Payments(PaymentsFinished, Vec<String>),
+    /// A job of a kept forest, at the network.
+    Forest(ForestEnd),
     /// Trees over columns, and the table that the scores refer to.
     Trees(VerticalTreesFinished, Box<VerticalSpec>, Table),
     /// A linear model over columns, and the table that the scores refer to.
@@ -96,6 +101,7 @@ impl JobEnd {
         match self {
             Self::Rounds { finished, .. } => &finished.outcome,
             Self::Payments(finished, _) => &finished.outcome,
+            Self::Forest(end) => &end.outcome,
             Self::Trees(finished, ..) => &finished.outcome,
             Self::Linear(end, ..) => &end.finished.outcome,
         }
@@ -108,8 +114,15 @@ impl JobEnd {
 /// As [`Party::run`]; [`PartyError::Refused`] if a vertical or payments job is done without this
 /// party.
 #[must_use]
-pub fn run_to_end(party: &Party, job: Hex32, data: PartyData) -> Compiled<'_, JobEnd> {
+pub fn run_to_end(party: &Party, job: Hex32, input: JobInput) -> Compiled<'_, JobEnd> {
     Box::pin(async move {
+        let data = match input {
+            JobInput::Data(data) => data,
+            JobInput::Payments(file) => {
+                let run = run_forest(&party.inner, job.into(), file);
+                return party.take_part(job.into(), run).await.map(JobEnd::Forest);
+            }
+        };
         Ok(match data {
             PartyData::Rounds(trainer) => {
                 let (lost, rows) = (describe_lost_rows(&trainer), trainer.share_sealed_rows());

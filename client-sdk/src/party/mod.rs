@@ -57,7 +57,7 @@ mod outcome;
 pub(crate) mod own_checks;
 pub(crate) mod owner_rules;
 mod package;
-mod payments;
+pub(crate) mod payments;
 mod recomputing;
 mod records;
 mod reuse_guard;

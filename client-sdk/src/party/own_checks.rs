@@ -4,6 +4,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_models::internal::LabelCheck;
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::workload::Workload;
 
 use super::admission::table::TableCheck;
 use super::finding::TableFinding;
@@ -179,7 +180,9 @@ pub(super) async fn check_answered(
 ) -> Result<(), PartyError> {
     let was_present = finished.outcome != Outcome::Done
         || finished.network.is_some()
-        || payments::has_answered(&party.inner.store, &job.to_string()).await?;
+        || payments::has_answered(&party.inner.store, &job.to_string()).await?
+        // A file may have no payment of this bank.
+        || matches!(party.workload(job.into()).await?, Workload::Payments(spec) if spec.only_scores());
     check_presence(was_present, "accounts")
 }
 

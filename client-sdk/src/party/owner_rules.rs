@@ -42,6 +42,8 @@ pub struct OwnerRules {
     pub auto_join: bool,
     /// The kinds of jobs for which the owner says that the file holds vectors.
     pub vector_kinds: Vec<WorkloadKind>,
+    /// The party that may decrypt labels. Only `quorate-tfhe` names one.
+    pub key_holder: Option<Name>,
     /// The owner's schema file.
     pub schema: Option<Arc<SchemaDocument>>,
     /// Schema files for single jobs.

@@ -67,6 +67,8 @@ pub(super) struct PartyCore {
     pub(super) counting: tokio::sync::Mutex<Option<Settled>>,
     /// Held while the history of a data set changes.
     pub(super) table_turn: Arc<tokio::sync::Mutex<()>>,
+    /// Held from the booking of a forest's query until its commit.
+    pub(super) forest_turn: tokio::sync::Mutex<()>,
     /// Whether every authority knows that a small change of a table is no companion.
     pub(super) marks_small_changes: bool,
     pub(super) ledgers: Arc<Accountant>,

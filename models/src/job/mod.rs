@@ -10,6 +10,7 @@ pub(crate) mod draft;
 mod file;
 pub(crate) mod general_keys;
 mod keys;
+pub(crate) mod payments;
 #[cfg(test)]
 mod reference_tests;
 mod renamed_keys;

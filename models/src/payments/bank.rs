@@ -1,6 +1,6 @@
 //! What a bank finds out about its side of a payment.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::bank::Accounts;
@@ -17,12 +17,12 @@ use crate::vertical::identify::{CaseRule, Characters, ColumnRule};
 pub const HARD_FLAG: u8 = 6;
 
 /// A bank's accounts by their numbers, however those are grouped and cased: its secret.
-pub struct AccountBook(HashMap<String, (u8, NameForms)>);
+pub struct AccountBook(HashMap<String, (u8, Vec<NameForms>)>);
 
 /// What a bank knows about the account at its side of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AccountFinding {
-    /// The account's flag, 0 to 7, and whether another name was written than the holder's.
+    /// The account's flag, 0 to 7, and whether another name was written than a holder's.
     Known {
         /// The flag.
         flag: u8,
@@ -51,12 +51,30 @@ impl AccountFinding {
 }
 
 impl AccountBook {
-    /// A book of `rows`; of several rows for one account the last counts.
+    /// A book of `rows`. An account with several rows has each of their holders, and their highest flag.
     #[must_use]
     pub fn new(rows: &[AccountRow]) -> Self {
-        let entry =
-            |row: &AccountRow| (code_key(&row.account), (row.flag, NameForms::of(&row.name)));
-        Self(rows.iter().map(entry).collect())
+        let mut accounts: HashMap<String, (u8, Vec<NameForms>)> = HashMap::new();
+        for row in rows {
+            let (flag, holders) = accounts.entry(code_key(&row.account)).or_default();
+            *flag = row.flag.max(*flag);
+            holders.push(NameForms::of(&row.name));
+        }
+        Self(accounts)
+    }
+
+    /// Returns a warning if the book lacks most of the requested `accounts`, as another bank's does.
+    #[doc(hidden)]
+    pub fn doubt<'a>(&self, accounts: impl Iterator<Item = &'a str>) -> Option<String> {
+        let asked = HashSet::<String>::from_iter(accounts.map(code_key));
+        let unknown = asked.iter().filter(|account| !self.0.contains_key(*account)).count();
+        (unknown >= 3 && 2 * unknown > asked.len()).then(|| {
+            format!(
+                "the table lacks {unknown} of {} requested accounts, so their flags are lost; check that it is \
+                 this bank's whole table",
+                asked.len()
+            )
+        })
     }
 
     /// What the payer's bank finds.
@@ -70,8 +88,10 @@ impl AccountBook {
     /// What the payee's bank finds.
     #[must_use]
     pub fn beneficiary(&self, account: &str, name: &str) -> AccountFinding {
-        self.0.get(&code_key(account)).map_or(AccountFinding::Unknown, |(flag, holder)| {
-            AccountFinding::Known { flag: *flag, mismatch: !NameForms::of(name).matches(holder) }
+        self.0.get(&code_key(account)).map_or(AccountFinding::Unknown, |(flag, holders)| {
+            let payee = NameForms::of(name);
+            let mismatch = !holders.iter().any(|holder| payee.matches(holder));
+            AccountFinding::Known { flag: *flag, mismatch }
         })
     }
 }
@@ -166,6 +186,21 @@ mod tests {
             [known(6, false), known(7, true)].map(AccountFinding::severity),
             [Severity::Hard; 2]
         );
+    }
+
+    #[test]
+    fn a_joint_account_has_all_holders_and_the_highest_flag() {
+        let row = |account: &str, name: &str, flag| AccountRow {
+            account: account.to_owned(),
+            name: name.to_owned(),
+            address: String::new(),
+            flag,
+        };
+        let rows = [row("J1", "A", 0), row("J2", "A", 6), row("j-1", "B", 0), row("J2", "B", 2)];
+        let book = AccountBook::new(&rows);
+        let find = |account| ["A", "B", "C"].map(|name| book.beneficiary(account, name).severity());
+        assert_eq!(find("J1"), [Severity::Clean, Severity::Clean, Severity::Soft]);
+        assert_eq!(find("J2"), [Severity::Hard; 3]);
     }
 
     #[test]

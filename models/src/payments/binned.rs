@@ -9,6 +9,8 @@ pub(super) const BINS: usize = 256;
 pub(super) struct BinnedColumn {
     /// The bin of each row.
     pub(super) bins: Vec<u8>,
+    /// The greatest value of each bin but the last.
+    pub(super) edges: Vec<i32>,
 }
 
 impl BinnedColumn {
@@ -35,6 +37,6 @@ impl BinnedColumn {
             edges.remove(middle);
         }
         let bin = |value: &i32| u8::try_from(edges.partition_point(|edge| edge < value));
-        Self { bins: values.iter().map(|value| bin(value).unwrap_or(u8::MAX)).collect() }
+        Self { bins: values.iter().map(|value| bin(value).unwrap_or(u8::MAX)).collect(), edges }
     }
 }

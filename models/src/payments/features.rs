@@ -3,14 +3,14 @@
 //! Averages and counts come from the training days only. A training payment is compared with all
 //! training payments but itself, as a later payment is, so that its own trace does not give it away.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::hash::Hash;
 use std::ops::Range as Days;
 
 use quorate_protocols::pv4fad::forest::SplitRange;
+use serde::{Deserialize, Serialize};
 
 use super::civil::{DAY_SECONDS, weekday};
-use super::money::Currency;
 use super::record::Payment;
 
 /// Fractional bits of columns.
@@ -98,18 +98,9 @@ const POOLED_WEIGHT: f64 = 3.0;
 /// Amounts whose logarithms differ by less than this are alike.
 const ALIKE: f64 = 0.2;
 
-/// A number for each text, in the order of their first appearance.
-fn numbers<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<usize> {
-    let mut numbers = HashMap::new();
-    let number = |text| {
-        let next = numbers.len();
-        *numbers.entry(text).or_insert(next)
-    };
-    texts.map(number).collect()
-}
-
 /// Counts of keys, less one for a payment that is counted itself.
-struct KeyCounts<K>(HashMap<K, u32>);
+#[derive(Clone, Serialize, Deserialize)]
+struct KeyCounts<K: Eq + Hash>(HashMap<K, u32>);
 
 impl<K: Eq + Hash> KeyCounts<K> {
     fn new(keys: impl Iterator<Item = K>) -> Self {
@@ -124,7 +115,7 @@ impl<K: Eq + Hash> KeyCounts<K> {
 }
 
 /// Sums over a payer's training payments.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
 struct Habit {
     count: f64,
     sum: f64,
@@ -161,7 +152,7 @@ struct Glance {
     payer: usize,
     payee: usize,
     banks: (usize, usize),
-    currencies: (Currency, Currency),
+    currencies: (usize, usize),
     day: u64,
     log_eur: f64,
     gap: f64,
@@ -174,47 +165,56 @@ struct Glance {
 /// The columns of `payments`, whose training days are `training`, counted from 1970-01-01.
 #[must_use]
 pub fn columns(payments: &[Payment], training: Days<u64>) -> FeatureMatrix {
-    let accounts = payments.iter().flat_map(|p| [&*p.ordering_account, &*p.beneficiary_account]);
-    let accounts = numbers(accounts);
-    let mut banks: Vec<&str> =
-        payments.iter().flat_map(|p| [&*p.sender_bank, &*p.receiver_bank]).collect();
-    banks.sort_unstable();
-    banks.dedup();
-    let bank = |name: &str| banks.binary_search(&name).unwrap_or(0);
-    let glances: Vec<Glance> = payments
-        .iter()
-        .zip(accounts.chunks_exact(2))
-        .map(|(payment, accounts)| {
-            let day = payment.timestamp / DAY_SECONDS;
-            let of_day = (payment.timestamp % DAY_SECONDS) as f64 / DAY_SECONDS as f64;
-            let log_eur = payment.settled.log_eur();
-            Glance {
-                payer: accounts[0],
-                payee: accounts[1],
-                banks: (bank(&payment.sender_bank), bank(&payment.receiver_bank)),
-                currencies: (payment.settled.currency, payment.instructed.currency),
-                day,
-                log_eur,
-                gap: (payment.instructed.log_eur() - log_eur).abs(),
-                angle: core::f64::consts::TAU * of_day,
-                delay: payment.settlement_date.saturating_sub(day),
-                training: training.contains(&day),
-            }
-        })
-        .collect();
-    let history = History::new(&glances);
-    let mut values = Vec::with_capacity(glances.len() * COLUMNS.len());
-    glances.iter().for_each(|glance| values.extend(history.row(glance).map(fixed)));
-    let last_bank = banks.len().saturating_sub(1).max(1) as f64;
-    let range = |(name, low, high, weight): (&str, f64, f64, u32)| {
-        let high = if name.ends_with("_bank") { last_bank } else { high };
-        SplitRange { name: name.to_owned(), low: fixed(low), high: fixed(high), weight }
-    };
-    FeatureMatrix { ranges: COLUMNS.map(range).to_vec(), values }
+    History::learn(payments, &training).1
 }
 
-/// What the training days say, and each day about its own payments.
-struct History {
+/// Returns what columns need of each payment, and the numbers of the accounts that are not `known`.
+fn glance_at<'a>(
+    payments: &'a [Payment],
+    known: &HashMap<String, usize>,
+    banks: &[String],
+    training: &Days<u64>,
+) -> (Vec<Glance>, HashMap<&'a str, usize>) {
+    let mut others = HashMap::new();
+    let mut number = |account: &'a str| {
+        let next = known.len() + others.len();
+        known.get(account).copied().unwrap_or_else(|| *others.entry(account).or_insert(next))
+    };
+    let bank = |name: &String| banks.binary_search(name).unwrap_or(banks.len());
+    let glance = |payment: &'a Payment| {
+        let day = payment.timestamp / DAY_SECONDS;
+        let of_day = (payment.timestamp % DAY_SECONDS) as f64 / DAY_SECONDS as f64;
+        let log_eur = payment.settled.log_eur();
+        Glance {
+            payer: number(&payment.ordering_account),
+            payee: number(&payment.beneficiary_account),
+            banks: (bank(&payment.sender_bank), bank(&payment.receiver_bank)),
+            currencies: (payment.settled.currency.index(), payment.instructed.currency.index()),
+            day,
+            log_eur,
+            gap: (payment.instructed.log_eur() - log_eur).abs(),
+            angle: core::f64::consts::TAU * of_day,
+            delay: payment.settlement_date.saturating_sub(day),
+            training: training.contains(&day),
+        }
+    };
+    (payments.iter().map(glance).collect(), others)
+}
+
+/// What a file says about each payer's day.
+#[derive(Default)]
+struct PayerDay {
+    /// The logarithms of the amounts, in ascending order.
+    amounts: Vec<f64>,
+    /// The payments to payees that the training has not seen with this payer.
+    fresh: u32,
+}
+
+/// What the training days say.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct History {
+    accounts: HashMap<String, usize>,
+    banks: Vec<String>,
     habits: HashMap<usize, Habit>,
     all: Habit,
     /// Variance of log amounts around their payers' means.
@@ -223,14 +223,48 @@ struct History {
     payees: KeyCounts<usize>,
     senders: KeyCounts<usize>,
     corridors: KeyCounts<(usize, usize)>,
-    currencies: KeyCounts<(Currency, Currency)>,
-    today: KeyCounts<(usize, u64)>,
-    fresh_today: KeyCounts<(usize, u64)>,
-    amounts_today: HashMap<(usize, u64), Vec<f64>>,
+    currencies: KeyCounts<(usize, usize)>,
 }
 
 impl History {
-    fn new(glances: &[Glance]) -> Self {
+    /// Returns the history of the `training` days, and the columns of all `payments`.
+    pub(super) fn learn(payments: &[Payment], training: &Days<u64>) -> (Self, FeatureMatrix) {
+        let banks = payments.iter().flat_map(|p| [&p.sender_bank, &p.receiver_bank]);
+        let banks = Vec::from_iter(BTreeSet::from_iter(banks).into_iter().cloned());
+        let (glances, accounts) = glance_at(payments, &HashMap::new(), &banks, training);
+        let accounts = accounts.into_iter().map(|(account, number)| (account.to_owned(), number));
+        let history = Self::new(&glances, accounts.collect(), banks);
+        let columns = history.tabulate(&glances);
+        (history, columns)
+    }
+
+    /// Returns the columns of `payments` that are not part of the history.
+    pub(super) fn describe(&self, payments: &[Payment]) -> FeatureMatrix {
+        self.tabulate(&glance_at(payments, &self.accounts, &self.banks, &(0..0)).0)
+    }
+
+    fn tabulate(&self, glances: &[Glance]) -> FeatureMatrix {
+        let mut days: HashMap<(usize, u64), PayerDay> = HashMap::new();
+        for glance in glances {
+            let day = days.entry((glance.payer, glance.day)).or_default();
+            let itself = f64::from(u8::from(glance.training));
+            day.amounts.push(glance.log_eur);
+            day.fresh += u32::from(self.pairs.without(&(glance.payer, glance.payee), itself) < 0.5);
+        }
+        days.values_mut().for_each(|day| day.amounts.sort_by(f64::total_cmp));
+        let mut values = Vec::with_capacity(glances.len() * COLUMNS.len());
+        for glance in glances {
+            values.extend(self.row(glance, &days[&(glance.payer, glance.day)]).map(fixed));
+        }
+        let last_bank = self.banks.len().saturating_sub(1).max(1) as f64;
+        let range = |(name, low, high, weight): (&str, f64, f64, u32)| {
+            let high = if name.ends_with("_bank") { last_bank } else { high };
+            SplitRange { name: name.to_owned(), low: fixed(low), high: fixed(high), weight }
+        };
+        FeatureMatrix { ranges: COLUMNS.map(range).to_vec(), values }
+    }
+
+    fn new(glances: &[Glance], accounts: HashMap<String, usize>, banks: Vec<String>) -> Self {
         let training = || glances.iter().filter(|glance| glance.training);
         let mut habits: HashMap<usize, Habit> = HashMap::new();
         let mut all = Habit::default();
@@ -249,33 +283,22 @@ impl History {
                 degrees += habit.count - 1.0;
             }
         }
-        let pairs = KeyCounts::new(training().map(|glance| (glance.payer, glance.payee)));
-        let fresh = |glance: &&Glance| {
-            let own = f64::from(u8::from(glance.training));
-            pairs.without(&(glance.payer, glance.payee), own) < 0.5
-        };
-        let fresh_today = KeyCounts::new(glances.iter().filter(fresh).map(|g| (g.payer, g.day)));
-        let mut amounts_today: HashMap<_, Vec<f64>> = HashMap::new();
-        for glance in glances {
-            amounts_today.entry((glance.payer, glance.day)).or_default().push(glance.log_eur);
-        }
         Self {
             pooled: if degrees > 0.0 { squares / degrees } else { 1.0 },
             payees: KeyCounts::new(training().map(|glance| glance.payee)),
             senders: KeyCounts::new(training().map(|glance| glance.banks.0)),
             corridors: KeyCounts::new(training().map(|glance| glance.banks)),
             currencies: KeyCounts::new(training().map(|glance| glance.currencies)),
-            today: KeyCounts::new(glances.iter().map(|glance| (glance.payer, glance.day))),
-            fresh_today,
-            amounts_today,
+            pairs: KeyCounts::new(training().map(|glance| (glance.payer, glance.payee))),
+            accounts,
+            banks,
             habits,
             all,
-            pairs,
         }
     }
 
     /// The columns of one payment.
-    fn row(&self, glance: &Glance) -> [f64; COLUMNS.len()] {
+    fn row(&self, glance: &Glance, today: &PayerDay) -> [f64; COLUMNS.len()] {
         let own = f64::from(u8::from(glance.training));
         let habit = self.habits.get(&glance.payer).copied().unwrap_or_default();
         let habit = habit.plus(Habit::of(glance), -own);
@@ -294,10 +317,8 @@ impl History {
         let share = |count: f64, of: f64| libm::log((count + 0.5) / (of + 1.0));
         let more = |count: f64| libm::log1p(count.max(0.0));
         let (sender, receiver) = glance.banks;
-        let today = (glance.payer, glance.day);
-        let alike = self.amounts_today.get(&today).map_or(0, |amounts| {
-            amounts.iter().filter(|amount| (**amount - glance.log_eur).abs() < ALIKE).count()
-        });
+        let alike = today.amounts.partition_point(|amount| amount - glance.log_eur < ALIKE)
+            - today.amounts.partition_point(|amount| amount - glance.log_eur <= -ALIKE);
         let differ = glance.currencies.0 != glance.currencies.1;
         [
             glance.log_eur,
@@ -310,14 +331,14 @@ impl History {
             glance.delay as f64,
             weekday(glance.day) as f64,
             more(self.pairs.without(&(glance.payer, glance.payee), own)),
-            more(self.today.without(&today, 1.0)),
+            more(today.amounts.len() as f64 - 1.0),
             share(self.corridors.without(&glance.banks, own), self.senders.without(&sender, own)),
             share(self.currencies.without(&glance.currencies, own), self.all.count - own),
             more(habit.count),
             more(self.payees.without(&glance.payee, own)),
             sender as f64,
             receiver as f64,
-            more(self.fresh_today.without(&today, 0.0)),
+            more(today.fresh.into()),
             more(alike as f64 - 1.0),
         ]
     }

@@ -10,6 +10,8 @@ pub mod bank;
 mod binned;
 pub mod civil;
 pub mod features;
+pub(crate) mod file;
+pub(crate) mod kept_model;
 pub mod model;
 pub mod money;
 pub mod random_forest;
@@ -65,7 +67,10 @@ pub enum PaymentsError {
     #[error(transparent)]
     Table(#[from] crate::learn::LearnError),
     /// A table does not have the columns of its kind.
-    #[error("{path} has the columns {found}, not {expected}")]
+    #[error(
+        "{path} has the columns {found}, not {expected}; map other names in a schema file, as in \
+         rename.iban = \"account\""
+    )]
     Columns {
         /// The file.
         path: String,

@@ -1,6 +1,7 @@
 //! The network's own model of its payments: the columns that the forest splits, its own score among them.
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::pv4fad::forest::{ForestSpec, Severity, SplitRange};
@@ -8,8 +9,8 @@ use quorate_protocols::wire::encode;
 
 use super::bank::{AccountBook, AccountFinding};
 use super::civil::DAY_SECONDS;
-use super::features::{FeatureMatrix, columns, fixed};
-use super::random_forest::{self, Growth};
+use super::features::{FeatureMatrix, History, fixed};
+use super::random_forest::{self, Growth, RandomForest};
 use super::record::Payment;
 
 /// Days that the forest is trained on, from the first; later payments test it.
@@ -56,9 +57,16 @@ impl Sample {
     /// payment at a bank without book is unknown.
     #[must_use]
     pub fn new(payments: &[Payment], books: &HashMap<String, AccountBook>) -> Self {
+        Self::of_days(payments, books, &find_training_days(payments)).0
+    }
+
+    /// Returns the sample whose `training` days are these, and their history.
+    pub(super) fn of_days(
+        payments: &[Payment],
+        books: &HashMap<String, AccountBook>,
+        training: &Range<u64>,
+    ) -> (Self, History) {
         let day = |payment: &Payment| payment.timestamp / DAY_SECONDS;
-        let first = payments.iter().map(day).min().unwrap_or(0);
-        let training = first..first + u64::from(TRAINING_DAYS);
         let mut accounts: HashMap<&str, u32> = HashMap::new();
         let mut number = |account| {
             let next = u32::try_from(accounts.len()).unwrap_or(u32::MAX);
@@ -79,38 +87,32 @@ impl Sample {
         let sides = sides.collect();
         let (early, late) =
             (0..payments.len()).partition(|row| training.contains(&day(&payments[*row])));
-        Self {
-            columns: columns(payments, training),
-            labels: payments.iter().map(|payment| payment.anomalous).collect(),
-            sides,
-            training: early,
-            test: late,
-        }
+        let (history, columns) = History::learn(payments, training);
+        let labels = payments.iter().map(|payment| payment.anomalous).collect();
+        (Self { columns, labels, sides, training: early, test: late }, history)
     }
 
     /// Scores of all payments by a random forest that sees `columns`: for training payments by trees
     /// that saw none of the payer's.
     #[must_use]
     pub fn forest_scores(&self, columns: &FeatureMatrix, seed: u64) -> Vec<f64> {
+        self.fit_forest(columns, seed).1
+    }
+
+    pub(super) fn fit_forest(
+        &self,
+        columns: &FeatureMatrix,
+        seed: u64,
+    ) -> (RandomForest, Vec<f64>) {
         let payers: Vec<u64> = self.sides.iter().map(|sides| sides[0].account.into()).collect();
         let growth = Growth::standard(columns.ranges.len(), seed);
-        random_forest::scores(columns, &self.labels, &payers, &self.training, growth)
+        random_forest::fit(columns, &self.labels, &payers, &self.training, growth)
     }
 
     /// The network's columns and the log-odds of its own model's scores.
     #[must_use]
     pub fn stacked(&self, scores: &[f64]) -> FeatureMatrix {
-        let log_odds = |score: &f64| {
-            let score = score.clamp(1e-5, 1.0 - 1e-5);
-            fixed(libm::log(score / (1.0 - score)))
-        };
-        let range = SplitRange {
-            name: "network_score".to_owned(),
-            low: fixed(LOG_ODDS.0),
-            high: fixed(LOG_ODDS.1),
-            weight: SCORE_WEIGHT,
-        };
-        self.columns.with(range, &scores.iter().map(log_odds).collect::<Vec<_>>())
+        stack(&self.columns, scores)
     }
 
     /// The class of a payment whose both banks answer fully, as at inference.
@@ -125,6 +127,27 @@ impl Sample {
     pub fn network_columns(&self, model_seed: u64) -> FeatureMatrix {
         self.stacked(&self.forest_scores(&self.columns, model_seed))
     }
+}
+
+/// Returns the days on which a job trains that keeps no forest.
+pub(super) fn find_training_days(payments: &[Payment]) -> Range<u64> {
+    let first = payments.iter().map(|payment| payment.timestamp / DAY_SECONDS).min().unwrap_or(0);
+    first..first + u64::from(TRAINING_DAYS)
+}
+
+/// Returns `columns` and the log-odds of the `scores` of the network's own model.
+pub(super) fn stack(columns: &FeatureMatrix, scores: &[f64]) -> FeatureMatrix {
+    let log_odds = |score: &f64| {
+        let score = score.clamp(1e-5, 1.0 - 1e-5);
+        fixed(libm::log(score / (1.0 - score)))
+    };
+    let range = SplitRange {
+        name: "network_score".to_owned(),
+        low: fixed(LOG_ODDS.0),
+        high: fixed(LOG_ODDS.1),
+        weight: SCORE_WEIGHT,
+    };
+    columns.with(range, &scores.iter().map(log_odds).collect::<Vec<_>>())
 }
 
 /// The forest over `columns` of `trees` trees of `depth` levels, drawn from `seed`.

@@ -6,6 +6,7 @@
 
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
+use serde::{Deserialize, Serialize};
 
 use super::binned::{BINS, BinnedColumn};
 use super::features::FeatureMatrix;
@@ -33,11 +34,37 @@ impl Growth {
     }
 }
 
+#[derive(Clone, Serialize, Deserialize)]
 struct RandomForestNode {
-    /// Column, last bin of the first child, and the first child; the second follows it.
-    split: Option<(usize, u8, usize)>,
+    /// Column, greatest value of the first child, and the first child; the second follows it.
+    split: Option<(usize, i32, usize)>,
     /// Share of anomalous rows.
     share: f64,
+}
+
+/// The trees, each with its root first.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct RandomForest(Vec<Vec<RandomForestNode>>);
+
+impl RandomForest {
+    /// Returns the score of a row that no tree has seen.
+    pub(super) fn score(&self, row: &[i32]) -> f64 {
+        self.0.iter().map(|tree| find_share(tree, row)).sum::<f64>() / self.0.len().max(1) as f64
+    }
+}
+
+fn find_share(tree: &[RandomForestNode], row: &[i32]) -> f64 {
+    let mut at = 0;
+    while let Some(node) = tree.get(at) {
+        // Children follow their parent, so that even a damaged tree ends.
+        match node.split.filter(|(.., first)| *first > at) {
+            Some((column, most, first)) => {
+                at = first.saturating_add(usize::from(row.get(column) > Some(&most)));
+            }
+            None => return node.share,
+        }
+    }
+    0.0
 }
 
 /// Scores of all rows by a forest grown on `training`: for the training rows the mean over the trees
@@ -52,6 +79,18 @@ pub fn scores(
     training: &[usize],
     growth: Growth,
 ) -> Vec<f64> {
+    fit(columns, labels, groups, training, growth).1
+}
+
+/// Returns the forest of [`scores`] too.
+pub(super) fn fit(
+    columns: &FeatureMatrix,
+    labels: &[bool],
+    groups: &[u64],
+    training: &[usize],
+    growth: Growth,
+) -> (RandomForest, Vec<f64>) {
+    let mut trees = Vec::new();
     let binned = BinnedColumn::all(columns, training);
     let rows = columns.rows();
     let mut in_training = vec![false; rows];
@@ -75,20 +114,17 @@ pub fn scores(
         let tree = grow(&binned, labels, drawn, growth, &mut rng);
         for row in 0..rows {
             if !in_training[row] || weight(row) == 0 {
-                let mut node = &tree[0];
-                while let Some((column, bin, first)) = node.split {
-                    node = &tree[first + usize::from(binned[column].bins[row] > bin)];
-                }
-                sums[row] += node.share;
+                sums[row] += find_share(&tree, columns.row(row));
                 counts[row] += 1;
             }
         }
+        trees.push(tree);
     }
     let anomalous = training.iter().filter(|row| labels[**row]).count();
     let overall = anomalous as f64 / training.len().max(1) as f64;
     let mean =
         |(sum, count): (&f64, &u32)| if *count == 0 { overall } else { sum / f64::from(*count) };
-    sums.iter().zip(&counts).map(mean).collect()
+    (RandomForest(trees), sums.iter().zip(&counts).map(mean).collect())
 }
 
 /// The finalizer of SplitMix64.
@@ -180,7 +216,8 @@ fn grow(
             }
         }
         let first = nodes.len();
-        nodes[node].split = Some((column, bin, first));
+        let most = binned[column].edges.get(usize::from(bin)).copied().unwrap_or(i32::MAX);
+        nodes[node].split = Some((column, most, first));
         nodes.extend([
             RandomForestNode { split: None, share: 0.0 },
             RandomForestNode { split: None, share: 0.0 },

@@ -1,11 +1,12 @@
 //! Reads payments and accounts from tables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_protocols::pv4fad::messages::{MAX_ACCOUNT_BYTES, MAX_NAME_BYTES};
 use quorate_protocols::wire::Name;
 
 use super::civil::{DAY_SECONDS, format_date};
+use super::file::{NewPayment, PaymentFile};
 use super::model::TRAINING_DAYS;
 use super::money::{Amount, Currency};
 use super::record::{ACCOUNT_COLUMNS, AccountRow, NETWORK_COLUMNS, Payment};
@@ -13,7 +14,7 @@ use super::{PaymentsError, bank_name};
 use crate::learn::LearnError;
 use crate::table::{
     Cell, ColumnNumbers, Dates, LevelIndex, OwnColumns, ReadOptions, Reading, Stamp, Table,
-    TableOrigin, code_key, number,
+    TableOrigin, code_key, name_key, number,
 };
 
 /// Each row of a table, or why it is unfit, and what the table's owner should know.
@@ -44,39 +45,130 @@ impl<T> ParsedRows<T> {
     }
 }
 
-/// Returns the payments between these `banks` that can be read, and notes for the network.
-///
-/// # Errors
-/// When the table cannot be read, lacks a column, or has no such payment.
-pub fn read_fit_payments(
-    origin: &TableOrigin,
-    options: &ReadOptions,
-    banks: &[Name],
-) -> Result<(Vec<Payment>, Vec<String>), PaymentsError> {
-    let parse = |options: &ReadOptions| parse_payments(origin, options, Some(banks));
-    parse_leniently(options, &NETWORK_COLUMNS, parse)?.keep_fit()
+/// A table of payments or accounts, and how its owner has said to read it.
+#[derive(Clone, Copy)]
+pub struct PaymentsSource<'a> {
+    pub origin: &'a TableOrigin,
+    pub options: &'a ReadOptions,
+    /// The names, texts and units of the owner's schema file.
+    pub mapping: &'a OwnColumns,
 }
 
-/// Returns the accounts that can be read, and notes for the bank.
-///
-/// # Errors
-/// As [`read_fit_payments`].
-pub fn read_fit_accounts(
-    origin: &TableOrigin,
-    options: &ReadOptions,
-) -> Result<(Vec<AccountRow>, Vec<String>), PaymentsError> {
-    parse_leniently(options, &ACCOUNT_COLUMNS, |options| parse_accounts(origin, options))?
-        .keep_fit()
-}
+impl PaymentsSource<'_> {
+    /// Returns the payments between these `banks` that can be read, and notes for the network.
+    ///
+    /// # Errors
+    /// When the table cannot be read, lacks a column, or has no such payment.
+    pub fn read_fit_payments(
+        self,
+        banks: &[Name],
+    ) -> Result<(Vec<Payment>, Vec<String>), PaymentsError> {
+        self.leniently(&NETWORK_COLUMNS, |source| parse_payments(source, Some(banks)))?.keep_fit()
+    }
 
-/// Parses a table, without its broken lines if it has any.
-fn parse_leniently<T>(
-    options: &ReadOptions,
-    columns: &[&str],
-    parse: impl Fn(&ReadOptions) -> Result<T, PaymentsError>,
-) -> Result<T, PaymentsError> {
-    let by_row = || options.clone().expecting(Reading::ByRow, columns.iter().copied());
-    parse(options).or_else(|refused| parse(&by_row()).map_err(|_| refused))
+    /// Returns the accounts that can be read, and notes for the bank.
+    ///
+    /// # Errors
+    /// As [`PaymentsSource::read_fit_payments`].
+    pub fn read_fit_accounts(self) -> Result<(Vec<AccountRow>, Vec<String>), PaymentsError> {
+        let parsed = self.leniently(&ACCOUNT_COLUMNS, parse_accounts)?;
+        let all = parsed.rows.len();
+        let (rows, mut notes) = parsed.keep_fit()?;
+        if let Some(note) = notes.last_mut().filter(|_| rows.len() < all) {
+            note.push_str(". Until then such an account is unknown, which is only a soft flag");
+        }
+        Ok((rows, notes))
+    }
+
+    /// Returns the banks that the network's table names, in small letters.
+    ///
+    /// # Errors
+    /// When the table cannot be read, or lacks a column.
+    pub fn list_banks(self) -> Result<BTreeSet<String>, PaymentsError> {
+        let columns = &NETWORK_COLUMNS[2..4];
+        let rows = self.leniently(columns, |source| NamedColumns::read(source, columns, &[]))?;
+        let banks = (0..rows.table.rows()).flat_map(|row| [0, 1].map(|side| rows.text(row, side)));
+        Ok(banks.map(str::to_lowercase).collect())
+    }
+
+    /// Returns every row of the network's table, and notes for the network. Only if the job `trains`
+    /// does the table need labels, and then the labelled payments train.
+    ///
+    /// # Errors
+    /// When the table cannot be read, lacks a column, or has no payment for the job's purpose.
+    pub fn read_file(
+        self,
+        banks: &[Name],
+        trains: bool,
+    ) -> Result<(PaymentFile, Vec<String>), PaymentsError> {
+        let (required, label) = NETWORK_COLUMNS.split_at(if trains { 13 } else { 12 });
+        let read = |source: PaymentsSource<'_>| NamedColumns::read(source, required, label);
+        let rows = self.leniently(required, read)?;
+        let (parsed, mut notes) = rows.parse_payments(Some(banks), trains)?;
+        notes.extend(rows.describe_repeats());
+        let (mut file, mut faults) = (PaymentFile::default(), Vec::new());
+        for (row, parsed) in parsed.into_iter().enumerate() {
+            let (payment, label) = match parsed {
+                Ok((payment, true)) if trains => {
+                    file.training.push(payment);
+                    continue;
+                }
+                Ok((payment, has_label)) => {
+                    let label = has_label.then_some(payment.anomalous);
+                    (Ok(payment), label)
+                }
+                Err(fault) => {
+                    let why = fault.to_string();
+                    faults.push(fault);
+                    (Err(why), None)
+                }
+            };
+            let (line, id) = (Some(rows.table.line(row)), rows.text(row, 0).to_owned());
+            file.new.push(NewPayment { line, row: Some(row), id, label, payment });
+        }
+        let (count, all) = (faults.len(), rows.table.rows());
+        match faults.into_iter().next() {
+            Some(first) if count == all => return Err(first.into()),
+            Some(first) => {
+                notes.push(format!("{count} of {all} rows are unfit. The first: {first}"))
+            }
+            None => {}
+        }
+        for (line, why) in &rows.table.unread {
+            let payment = Err(why.clone());
+            file.new.push(NewPayment {
+                line: *line,
+                row: None,
+                id: String::new(),
+                label: None,
+                payment,
+            });
+        }
+        file.new.sort_by_key(|new| new.line);
+        let cases = file.training.iter().filter(|payment| payment.anomalous).count();
+        if trains && (cases == 0 || cases == file.training.len()) {
+            let (origin, labelled) = (self.origin, file.training.len());
+            return Err(LearnError::Data(format!(
+                "{origin}: {cases} of the {labelled} readable payments with a label are anomalous, but a \
+                 training needs both labels; correct the column label"
+            ))
+            .into());
+        }
+        Ok((file.name_banks(), notes))
+    }
+
+    /// Parses the table, without its broken lines if it has any.
+    fn leniently<T>(
+        self,
+        columns: &[&str],
+        parse: impl Fn(PaymentsSource<'_>) -> Result<T, PaymentsError>,
+    ) -> Result<T, PaymentsError> {
+        parse(self).or_else(|refused| {
+            let names = columns.iter().map(|name| self.mapping.name_in_table(name));
+            let options = &self.options.clone().expecting(Reading::ByRow, names);
+            parse(PaymentsSource { options, ..self }).map_err(|_| refused)
+        })
+    }
 }
 
 /// A table with the columns of its kind, in any order and beside others.
@@ -86,20 +178,33 @@ struct NamedColumns {
 }
 
 impl NamedColumns {
+    /// Reads a table that must have the `columns`, and may have the `optional` ones after them.
     fn read(
-        origin: &TableOrigin,
+        source: PaymentsSource<'_>,
         columns: &[&str],
-        options: &ReadOptions,
+        optional: &[&str],
     ) -> Result<Self, PaymentsError> {
-        let texts: Vec<String> = columns.iter().map(|&name| name.to_owned()).collect();
+        let PaymentsSource { origin, options, mapping } = source;
+        let all = || columns.iter().chain(optional).copied();
         // Numbers of accounts and messages are no amounts, however they look.
-        let texts =
-            texts.iter().filter(|name| !name.ends_with("amount")).cloned().collect::<Vec<_>>();
-        let options = options.clone().using(columns.iter().copied(), &OwnColumns::default());
-        let table = origin.read(&options.keeping(&texts))?;
+        let texts = all().filter(|name| !name.ends_with("amount"));
+        let texts = texts.flat_map(|name| [name, mapping.name_in_table(name)]).map(str::to_owned);
+        let mut table =
+            origin.read(&options.clone().using(all(), mapping).keeping(&Vec::from_iter(texts)))?;
+        // One schema file can serve the network and the banks.
+        let is_here = |column: &str| {
+            let has = |name: &str| table.position(name).is_ok();
+            let is_supplied = has(column) || has(mapping.name_in_table(column));
+            is_supplied && all().any(|name| name_key(name) == name_key(column))
+        };
+        let mut mapping = mapping.for_table(&table);
+        mapping.rename.retain(|_, column| is_here(column));
+        mapping.values.retain(|column, _| is_here(column));
+        mapping.units.retain(|column, _| is_here(column));
+        table.adapt(&mapping)?;
         let places = columns.iter().map(|name| table.position(name));
         let places = places.collect::<Result<Vec<usize>, _>>();
-        let places = places.map_err(|_| PaymentsError::Columns {
+        let mut places = places.map_err(|_| PaymentsError::Columns {
             path: origin.to_string(),
             found: table.header().join(", "),
             expected: columns.join(", "),
@@ -112,7 +217,44 @@ impl NamedColumns {
                 return Err(LearnError::Data(why).into());
             }
         }
+        places.extend(optional.iter().map(|name| table.position(name).unwrap_or(usize::MAX)));
         Ok(Self { table, places })
+    }
+
+    /// Parses the network's table. With `banks`, payments of other banks are unfit.
+    fn parse_payments(
+        &self,
+        banks: Option<&[Name]>,
+        trains: bool,
+    ) -> Result<(Vec<ParsedPayment>, Vec<String>), PaymentsError> {
+        let table = &self.table;
+        let mut columns = PaymentColumns {
+            times: table.dates(self.place(1))?,
+            settlement_dates: table.dates(self.place(7))?,
+            amounts: [table.numbers(self.place(9))?, table.numbers(self.place(11))?],
+            rates: BTreeMap::new(),
+            truths: LevelIndex::new(&["0", "1"].map(str::to_owned)),
+            rows: self,
+            banks,
+            trains,
+        };
+        let notes = table.notes().iter().cloned().chain(columns.find_rates()).collect();
+        Ok(((0..table.rows()).map(|row| columns.payment(row)).collect(), notes))
+    }
+
+    /// Returns a note if payments repeat an id. They stay, because ids need not be unique across senders.
+    fn describe_repeats(&self) -> Option<String> {
+        let mut seen = BTreeSet::new();
+        let is_repeat = |row: &usize| {
+            let id = self.text(*row, 0);
+            !id.is_empty() && !seen.insert(id)
+        };
+        let mut repeats = (0..self.table.rows()).filter(is_repeat);
+        let first = self.wrong(repeats.next()?, 0, "is repeated; delete the row if it is a copy");
+        Some(format!(
+            "{} rows repeat an id, and count again. The first: {first}",
+            1 + repeats.count()
+        ))
     }
 
     fn place(&self, column: usize) -> usize {
@@ -145,6 +287,9 @@ impl NamedColumns {
     }
 }
 
+/// A payment and whether it has a label, or why its row is unfit.
+type ParsedPayment = Result<(Payment, bool), LearnError>;
+
 /// The columns of the network's table that are no texts.
 struct PaymentColumns<'a> {
     rows: &'a NamedColumns,
@@ -156,6 +301,8 @@ struct PaymentColumns<'a> {
     rates: BTreeMap<String, f64>,
     truths: LevelIndex,
     banks: Option<&'a [Name]>,
+    /// Whether an unreadable label makes its row unfit.
+    trains: bool,
 }
 
 /// The columns of the settlement currency and of the instructed one. Their amounts follow them.
@@ -233,8 +380,7 @@ impl PaymentColumns<'_> {
         })
     }
 
-    /// Returns a payment, and whether it has a label.
-    fn payment(&self, row: usize) -> Result<(Payment, bool), LearnError> {
+    fn payment(&self, row: usize) -> ParsedPayment {
         let rows = self.rows;
         let date = |dates: Dates<'_>, column| {
             let stamp = dates.get(row)?;
@@ -251,7 +397,8 @@ impl PaymentColumns<'_> {
             cell if cell.is_missing() => None,
             Cell::Text(word) if word.eq_ignore_ascii_case("yes") => Some(1),
             Cell::Text(word) if word.eq_ignore_ascii_case("no") => Some(0),
-            cell => Some(self.truths.find(cell).ok_or_else(|| rows.wrong(row, 12, NO_LABEL))?),
+            cell if !self.trains => self.truths.find(cell),
+            cell => Some(self.truths.find(cell).ok_or_else(|| rows.wrong(row, 12, BAD_LABEL))?),
         };
         let settled = self.amount(row, 0)?;
         // Messages state an instructed amount only if it differs.
@@ -274,6 +421,7 @@ impl PaymentColumns<'_> {
     }
 }
 
+const BAD_LABEL: &str = "is not a label; write 0 or 1, or nothing if it is unknown";
 const NO_LABEL: &str =
     "is not a label; write 0 or 1. Only payments after the training days need none";
 
@@ -283,30 +431,18 @@ fn is_other_currency(code: &str) -> bool {
         && Currency::parse(code).is_none()
 }
 
-/// Parses the network's table. With `banks`, payments of other banks are unfit.
+/// Parses the table of a job that trains on its first days. With `banks`, payments of other banks are unfit.
 pub(super) fn parse_payments(
-    origin: &TableOrigin,
-    options: &ReadOptions,
+    source: PaymentsSource<'_>,
     banks: Option<&[Name]>,
 ) -> Result<ParsedRows<Payment>, PaymentsError> {
-    let rows = NamedColumns::read(origin, &NETWORK_COLUMNS, options)?;
-    let table = &rows.table;
-    let mut columns = PaymentColumns {
-        times: table.dates(rows.place(1))?,
-        settlement_dates: table.dates(rows.place(7))?,
-        amounts: [table.numbers(rows.place(9))?, table.numbers(rows.place(11))?],
-        rates: BTreeMap::new(),
-        truths: LevelIndex::new(&["0", "1"].map(str::to_owned)),
-        rows: &rows,
-        banks,
-    };
-    let mut notes: Vec<_> = table.notes().iter().cloned().chain(columns.find_rates()).collect();
-    let all: Vec<_> = (0..table.rows()).map(|row| columns.payment(row)).collect();
+    let rows = NamedColumns::read(source, &NETWORK_COLUMNS, &[])?;
+    let (all, mut notes) = rows.parse_payments(banks, true)?;
     let day = |payment: &Payment| payment.timestamp / DAY_SECONDS;
     let first = all.iter().flatten().filter(|own| own.1).map(|(payment, _)| day(payment)).min();
     let is_later =
         |own: &Payment| first.is_some_and(|first| day(own) >= first + u64::from(TRAINING_DAYS));
-    let check = |(row, parsed): (usize, Result<(Payment, bool), LearnError>)| match parsed? {
+    let check = |(row, parsed): (usize, ParsedPayment)| match parsed? {
         (payment, false) if !is_later(&payment) => Err(rows.wrong(row, 12, NO_LABEL)),
         (payment, _) => Ok(payment),
     };
@@ -345,10 +481,9 @@ fn describe_stray_start(
 
 /// Parses a bank's table.
 pub(super) fn parse_accounts(
-    origin: &TableOrigin,
-    options: &ReadOptions,
+    source: PaymentsSource<'_>,
 ) -> Result<ParsedRows<AccountRow>, PaymentsError> {
-    let rows = NamedColumns::read(origin, &ACCOUNT_COLUMNS, options)?;
+    let rows = NamedColumns::read(source, &ACCOUNT_COLUMNS, &[])?;
     let flags = LevelIndex::new(&["0", "1", "2", "3", "4", "5", "6", "7"].map(str::to_owned));
     let account = |row| {
         let flag = match rows.table.cell(row, rows.place(3)) {
@@ -392,8 +527,10 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, NETWORK_COLUMNS.join(",") + &rows.map(line).concat()).unwrap();
         let banks = [Name::new("bankdeff").unwrap()];
+        let (origin, options, mapping) =
+            (&file.path().into(), &ReadOptions::default(), &OwnColumns::default());
         let (payments, notes) =
-            read_fit_payments(&file.path().into(), &ReadOptions::default(), &banks).unwrap();
+            PaymentsSource { origin, options, mapping }.read_fit_payments(&banks).unwrap();
         let found =
             payments.iter().map(|own| (own.settled.cents, own.instructed.cents, own.anomalous));
         let expected =
@@ -421,7 +558,9 @@ mod tests {
                 .map(|day| format!("\nm,{day} 09:00,A,A,A1,A2,B,{day},EUR,1,EUR,1,0"));
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(&file, NETWORK_COLUMNS.join(",") + &lines.concat()).unwrap();
-            let parsed = parse_payments(&file.path().into(), &ReadOptions::default(), None);
+            let (origin, options, mapping) =
+                (&file.path().into(), &ReadOptions::default(), &OwnColumns::default());
+            let parsed = parse_payments(PaymentsSource { origin, options, mapping }, None);
             let (payments, notes) = parsed.unwrap().keep_fit().unwrap();
             assert_eq!((payments.len(), notes.len()), (3, count), "{day}");
             assert!(

@@ -6,8 +6,8 @@ use std::path::Path;
 use super::PaymentsError;
 use super::civil::{format_date, format_time};
 use super::money::Amount;
-use super::reader::{parse_accounts, parse_payments};
-use crate::table::{ReadOptions, TableOrigin};
+use super::reader::{PaymentsSource, parse_accounts, parse_payments};
+use crate::table::{OwnColumns, ReadOptions, TableOrigin};
 
 /// Columns of the network's table.
 pub const NETWORK_COLUMNS: [&str; 13] = [
@@ -190,7 +190,8 @@ pub fn payments_of(
     origin: &TableOrigin,
     options: &ReadOptions,
 ) -> Result<Vec<Payment>, PaymentsError> {
-    Ok(parse_payments(origin, options, None)?.rows.into_iter().collect::<Result<_, _>>()?)
+    let source = PaymentsSource { origin, options, mapping: &OwnColumns::default() };
+    Ok(parse_payments(source, None)?.rows.into_iter().collect::<Result<_, _>>()?)
 }
 
 /// Reads a bank's table.
@@ -220,5 +221,6 @@ pub fn accounts_of(
     origin: &TableOrigin,
     options: &ReadOptions,
 ) -> Result<Vec<AccountRow>, PaymentsError> {
-    Ok(parse_accounts(origin, options)?.rows.into_iter().collect::<Result<_, _>>()?)
+    let source = PaymentsSource { origin, options, mapping: &OwnColumns::default() };
+    Ok(parse_accounts(source)?.rows.into_iter().collect::<Result<_, _>>()?)
 }

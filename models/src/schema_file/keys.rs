@@ -44,7 +44,8 @@ pub(crate) struct SchemaKeys {
     /// customer.
     #[serde(default)]
     customer: Option<String>,
-    /// Feature columns.
+    /// Feature columns. A file that only maps the table of a payments job needs none.
+    #[serde(default)]
     #[schema(value_type = Vec<Column>)]
     columns: Vec<DescribedColumn>,
     /// Feature columns to leave out of the job, for example `ignore.branch = true`.

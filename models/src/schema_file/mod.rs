@@ -120,13 +120,19 @@ pub fn shorten_toml_error(error: toml::de::Error) -> toml::de::Error {
 
 impl SchemaKeys {
     fn parse(text: &str, shown: &str) -> Result<Self, LearnError> {
-        toml::from_str(text).map_err(|error| {
+        let unfit = |why: &str| LearnError::Data(format!("{shown} is not a schema file: {why}"));
+        let keys = toml::from_str(text).map_err(|error| {
             // It shows the line, which can be a whole model.
             let short = |line: &str| line.chars().take(LONGEST_LINE).collect::<String>();
             let why: Vec<String> =
                 shorten_toml_error(error).to_string().lines().map(short).collect();
-            LearnError::Data(format!("{shown} is not a schema file: {}", why.join("\n")))
-        })
+            unfit(&why.join("\n"))
+        })?;
+        let written: toml::Table = toml::from_str(text).unwrap_or_default();
+        if ["columns", "rename", "values", "units"].iter().any(|key| written.contains_key(*key)) {
+            return Ok(keys);
+        }
+        Err(unfit("it has no columns; write one with `quorate schema infer`"))
     }
 }
 

@@ -23,8 +23,8 @@ pub(super) struct Builder<'a> {
     /// The part that is being read, and whether its header is known.
     part: PartLabel,
     is_settled: bool,
-    /// How many rows cannot be read, and the first of them.
-    left_out: (usize, Option<FileFault>),
+    /// The line of each row that cannot be read, and why.
+    unread: Vec<(Option<u64>, String)>,
     notes: Vec<String>,
 }
 
@@ -79,7 +79,7 @@ struct Grown {
 impl<'a> Builder<'a> {
     pub(super) fn new(options: &'a ReadOptions) -> Self {
         let (head, part, notes) = Default::default();
-        Self { options, head, grown: None, part, is_settled: false, left_out: (0, None), notes }
+        Self { options, head, grown: None, part, is_settled: false, unread: Vec::new(), notes }
     }
 
     /// A builder of a table whose columns have these names.
@@ -121,9 +121,7 @@ impl<'a> Builder<'a> {
         if self.options.reading == Reading::Whole {
             return Err(fault);
         }
-        let (rows, first) = &mut self.left_out;
-        *rows += 1;
-        first.get_or_insert(fault.in_part(&self.part));
+        self.unread.push((fault.line, fault.in_part(&self.part).describe()));
         Ok(())
     }
 
@@ -189,15 +187,14 @@ impl<'a> Builder<'a> {
             format!("{} repeats the column names; such lines are left out", lines.name(line))
         };
         self.notes.extend(repeated.map(again));
-        if let (rows, Some(first)) = self.left_out {
-            let first = first.describe();
+        if let (rows, Some((_, first))) = (self.unread.len(), self.unread.first()) {
             self.notes.push(match rows {
                 1 => format!("one row cannot be read and is left out: {first}"),
                 _ => format!("{rows} rows cannot be read and are left out. The first: {first}"),
             });
         }
         let table = Table::new(name.to_owned(), header, stores, self.options.clone());
-        Table { lines, notes: self.notes, ..table }.finish()
+        Table { lines, notes: self.notes, unread: self.unread, ..table }.finish()
     }
 }
 

@@ -50,7 +50,7 @@ mod text;
 pub(crate) mod time_parts;
 mod vectors;
 pub(crate) mod window;
-mod words;
+pub(crate) mod words;
 #[cfg(feature = "workbooks")]
 mod workbook;
 mod zones;
@@ -221,6 +221,8 @@ pub struct Table {
     lines: RowLines,
     rows: usize,
     notes: Vec<String>,
+    /// The line of each row that cannot be read, and why.
+    pub(crate) unread: Vec<(Option<u64>, String)>,
     options: ReadOptions,
     /// Why a column in use could not be decoded on demand.
     decoding_fault: Arc<OnceLock<String>>,
@@ -292,6 +294,7 @@ impl Table {
             options,
             decoding_fault,
             shards,
+            unread: Vec::new(),
             other_months: None,
         }
     }

@@ -94,7 +94,8 @@ pub(crate) fn name_key(name: &str) -> String {
 }
 
 /// A code such as an account's number without what people group it by: `de12 3456-7` is `DE1234567`.
-pub(crate) fn code_key(code: &str) -> String {
+#[must_use]
+pub fn code_key(code: &str) -> String {
     let groups = |c: &char| !c.is_whitespace() && !c.is_control() && !matches!(c, '-' | '.' | '/');
     code.nfkc().filter(groups).flat_map(char::to_uppercase).collect()
 }

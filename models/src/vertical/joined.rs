@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::linear::Targets;
 use quorate_protocols::fedv::trees::OPENED_BITS;
-use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Block, TargetKind, VerticalModel, VerticalSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -21,6 +19,7 @@ use super::trees::{LastModel, TreePart};
 use crate::learn::LearnError;
 use crate::learn::compare::{JointAndOwn, LEAST_ROWS, ModelQuality};
 use crate::learn::fit::readable_rows;
+use crate::packed_model::{pack_model, read_packed_model};
 use crate::table::Table;
 
 /// The key `kind` of the file.
@@ -298,17 +297,17 @@ impl JoinedModel {
     /// Returns the content of the model's file.
     #[must_use]
     pub fn to_json(&self) -> Value {
-        let (spec, packed) = (self.spec(), encode(self));
+        let spec = self.spec();
         let classes = match &spec.target_kind {
             TargetKind::Classes(classes) => classes.as_slice(),
             TargetKind::Real { .. } => &[],
         };
-        json!({
-            "format": 1, "kind": KIND, "target": spec.target, "classes": classes, "outputs": outputs(spec),
+        let described = json!({
+            "target": spec.target, "classes": classes, "outputs": outputs(spec),
             "model": spec.model, "identifiers": spec.identifiers,
             "parties": Vec::from_iter(self.parts.iter().map(|part| part.describe().1)),
-            "checksum": name_packed(&packed), "packed": STANDARD.encode(&packed),
-        })
+        });
+        pack_model(KIND, self, described)
     }
 
     /// Reads a model file, unless it is of another kind.
@@ -316,28 +315,7 @@ impl JoinedModel {
     /// # Errors
     /// [`LearnError::Data`] if it is damaged, or of a later version.
     pub fn read(path: &Path) -> Result<Option<Self>, LearnError> {
-        #[derive(Deserialize)]
-        struct FileKeys {
-            format: u32,
-            kind: String,
-            checksum: String,
-            packed: String,
-        }
-        // A pipe can be read only once, so it is left to the reader of other models.
-        let bytes = path.is_file().then(|| std::fs::read(path).ok()).flatten().unwrap_or_default();
-        let keys = serde_json::from_slice::<FileKeys>(&bytes).ok();
-        let Some(keys) = keys.filter(|keys| keys.kind == KIND) else { return Ok(None) };
-        let packed = STANDARD.decode(&keys.packed).ok();
-        let packed = packed.filter(|own| keys.format == 1 && name_packed(own) == keys.checksum);
-        let model = packed.and_then(|packed| decode_own::<Self>(&packed).ok());
         let is_whole = |own: &Self| own.parts.len() > 1 && own.parts.len() == own.schemas.len();
-        model.filter(is_whole).map(Some).ok_or_else(|| {
-            let why = "is damaged, or of a later version; restore it, or upgrade Quorate";
-            LearnError::Data(format!("{} {why}", path.display()))
-        })
+        read_packed_model(path, KIND, is_whole)
     }
-}
-
-fn name_packed(packed: &[u8]) -> String {
-    hash_parts("quorate/joined-model/1", &[packed]).to_string()
 }

@@ -52,7 +52,7 @@ impl AcceptanceMinimums {
     /// [`Code::BelowMinima`] with the minimum that is missed.
     pub fn check(&self, manifest: &Manifest) -> Result<(), Rejection> {
         self.check_running(manifest)?;
-        if !self.require_noise || manifest.has_enough_noise() {
+        if !self.require_noise || manifest.has_enough_noise() || manifest.scores_payments() {
             return Ok(());
         }
         let (epsilon, delta) = manifest.epsilon_for_owner().unwrap_or((f64::INFINITY, 0.0));
@@ -85,7 +85,7 @@ impl AcceptanceMinimums {
                     "the job reveals labels without noise, but only jobs with noise are accepted here; give labels an epsilon"
                         .to_owned()
                 }
-                None if self.require_noise => {
+                None if self.require_noise && !manifest.scores_payments() => {
                     "the job adds no noise, but only jobs with noise are accepted here; add a [privacy] table"
                         .to_owned()
                 }

@@ -5,6 +5,7 @@
 //! an earlier version stops instead of computing something else.
 
 pub(crate) mod budget_limit;
+pub(crate) mod kept_forest;
 mod linear_scoring;
 pub(crate) mod note;
 pub(crate) mod phase;

@@ -15,6 +15,12 @@ impl Manifest {
         self.protocol == PROTOCOL_ID
     }
 
+    /// Returns whether the job only scores payments. Its training's noise is what counts, and
+    /// [`ForestLedger::admit`](super::ledger::ForestLedger::admit) checks that.
+    pub(crate) const fn scores_payments(&self) -> bool {
+        matches!(&self.workload, Workload::Payments(spec) if spec.only_scores())
+    }
+
     /// The noise of a job whose rounds are charged one by one; that of model versions is checked with
     /// their figures.
     pub(crate) fn noise_of_rounds(&self) -> Option<&NoiseSpec> {

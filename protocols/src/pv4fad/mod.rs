@@ -34,7 +34,7 @@
 //!
 //! # Security
 //! Decisional Diffie-Hellman, a random oracle; parties follow the protocol or are named. See
-//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W17,
+//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W20,
 //! and [`choice`](quorate_crypto::threshold::elgamal::choice) for the proofs. Noise covers training
 //! accounts through the opened cells. No noise on an output hides the flag of the account that is
 //! queried: see the card.
@@ -43,6 +43,7 @@ pub mod aggregator;
 pub mod authority;
 pub mod bank;
 pub mod forest;
+pub(crate) mod ledger;
 pub(crate) mod manifest;
 pub mod messages;
 pub mod network;
@@ -197,7 +198,7 @@ pub struct PaymentsParams {
     pub part_rows: u16,
     /// K, rows of one account that count, both sides together.
     pub rows_per_account: u32,
-    /// Most payments of a model version.
+    /// Most payments of a model version; 0 in a job that only scores.
     pub max_rows: u64,
     /// Most model versions.
     pub versions: u32,
@@ -244,7 +245,7 @@ impl PaymentsParams {
         else {
             return Err(Rejection::new(Code::BadManifest, "not a job on payments"));
         };
-        Ok(Self {
+        let params = Self {
             holders: holding.holders,
             threshold: holding.threshold,
             quorum: manifest.quorum,
@@ -256,11 +257,28 @@ impl PaymentsParams {
             part_rows: spec.part_rows,
             rows_per_account: spec.rows_per_account,
             max_rows: spec.max_rows,
-            versions: spec.versions,
+            versions: spec.count_versions(),
             noise: manifest.privacy.noise().cloned(),
             queries: spec.queries,
             strict: spec.strict,
+        };
+        Ok(match spec.only_scores() {
+            true => Self { trees: 1, cells: 2, rows_per_account: 1, max_rows: 0, ..params },
+            false => params,
         })
+    }
+
+    /// Returns whether the job has no training, and queries an earlier forest.
+    pub(crate) const fn only_scores(&self) -> bool {
+        self.max_rows == 0
+    }
+
+    /// W18: rejects the messages of a training in a job that only scores.
+    fn check_kind(&self, message: &messages::RelayedMessage) -> Result<(), Rejection> {
+        if !self.only_scores() || message.query().is_some() {
+            return Ok(());
+        }
+        Err(Rejection::new(Code::WrongState, "a scoring job has only queries"))
     }
 
     /// r_min = max(quorum, k_min + c): fewer noise shares open nothing.
@@ -432,11 +450,11 @@ impl PaymentsParams {
                 "a job without noise allows only one model version, because two would reveal the difference of their rows",
             );
         }
-        if !(1..=MAX_PAYMENTS).contains(&self.max_rows)
-            || self.rows_per_account == 0
-            || self.versions == 0
-        {
-            return bad("rows, rows per account and versions must be positive, rows at most 2^24");
+        if self.max_rows > MAX_PAYMENTS || self.rows_per_account == 0 || self.versions == 0 {
+            return bad("rows per account and versions must be positive, and rows at most 2^24");
+        }
+        if self.only_scores() && (self.noise.is_some() || self.strict) {
+            return bad("a scoring job opens no counts, so it has no noise; remove [privacy]");
         }
         if self.queries.window_ms == 0 {
             return bad("a window of queries must have a length");
@@ -518,7 +536,9 @@ impl PaymentsTerms {
             "the authority is not accepted here"
         } else {
             match &self.noise {
-                None if minimums.require_noise => "only jobs with noise are accepted here",
+                None if minimums.require_noise && !self.only_scores() => {
+                    "only jobs with noise are accepted here"
+                }
                 Some(noise) if !charged(&noise.data_set) => "the data set has no account here",
                 _ => return Ok(()),
             }

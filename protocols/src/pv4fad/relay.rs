@@ -68,6 +68,19 @@ impl Envelope {
         message: &RelayedMessage,
     ) -> Result<Verified<Self>, Rejection> {
         let message = zeroize::Zeroizing::new(encode(message));
+        Self::seal_bytes(job, identity, from, key, to, &message)
+    }
+
+    /// As [`Envelope::seal`], for the messages of another protocol.
+    #[doc(hidden)]
+    pub fn seal_bytes(
+        job: Hash,
+        identity: &Identity,
+        from: &Name,
+        key: &ExchangeKey,
+        to: &Name,
+        message: &[u8],
+    ) -> Result<Verified<Self>, Rejection> {
         if message.len() > MAX_LETTER_BYTES {
             return Err(Rejection::new(Code::TooLarge, "the message is too long to be relayed"));
         }
@@ -75,7 +88,7 @@ impl Envelope {
         let whole = message.len().saturating_add(length.len()).next_multiple_of(ENVELOPE_STEP);
         let mut plain = zeroize::Zeroizing::new(Vec::with_capacity(whole));
         plain.extend_from_slice(&length);
-        plain.extend_from_slice(&message);
+        plain.extend_from_slice(message);
         plain.resize(whole, 0);
         let info = Self::info(&job, from, to);
         let drawn = seed(identity, "quorate/pv-seal/1", &[&info.0, &key.0, &plain]);
@@ -92,6 +105,15 @@ impl Envelope {
     /// # Errors
     /// [`Code::Malformed`] when it was sealed to somebody else or is no message.
     pub fn open(&self, identity: &Identity) -> Result<RelayedMessage, Rejection> {
+        crate::wire::decode(&self.open_bytes(identity)?)
+    }
+
+    /// Reverses [`Envelope::seal_bytes`].
+    #[doc(hidden)]
+    pub fn open_bytes(
+        &self,
+        identity: &Identity,
+    ) -> Result<zeroize::Zeroizing<Vec<u8>>, Rejection> {
         let info = Self::info(&self.job, &self.from, &self.to);
         let plain = identity
             .open_sealed(&info.0, &self.sealed)
@@ -99,7 +121,7 @@ impl Envelope {
         let malformed = || Rejection::new(Code::Malformed, "a sealed message of another length");
         let (length, rest) = plain.expose().split_first_chunk().ok_or_else(malformed)?;
         let length = usize::try_from(u32::from_le_bytes(*length)).map_err(|_| malformed())?;
-        crate::wire::decode(rest.get(..length).ok_or_else(malformed)?)
+        Ok(rest.get(..length).ok_or_else(malformed)?.to_vec().into())
     }
 }
 

@@ -357,7 +357,7 @@ impl Workload {
     #[must_use]
     pub const fn charges(&self) -> u32 {
         match self {
-            Self::Payments(spec) => spec.versions,
+            Self::Payments(spec) => spec.count_versions(),
             _ => self.rounds(),
         }
     }
@@ -505,6 +505,7 @@ impl Workload {
     pub const fn max_rows(&self) -> u64 {
         match self {
             Self::Vertical(spec) => spec.max_rows,
+            Self::Payments(spec) if spec.only_scores() => 0,
             Self::Payments(spec) => spec.max_rows,
             _ => match self.facts() {
                 Some(Facts { counts_party: true, .. }) => 1,

@@ -104,7 +104,9 @@ pub struct PaymentsJobSpec {
     pub rows_per_account: u32,
     /// Maximum number of payments that one model version is trained on. Limits: 1 to 2^24.
     pub max_rows: u64,
-    /// Maximum number of model versions. `quorate party` trains one. Default: `1`. Limits: must be 1 without noise.
+    /// Maximum number of model versions. `quorate party` trains one, on the first 21 days. With 0, it trains on all
+    /// labelled payments instead, scores the others, and keeps the forest for `quorate job create --predict`.
+    /// Default: `1`. Limits: at most 1 without noise; not 0 with `strict`.
     #[serde(default = "versions")]
     pub versions: u32,
     /// Limits on the queries of the network.
@@ -144,8 +146,12 @@ impl PaymentsJobSpec {
     }
 
     pub(super) fn tells(&self) -> String {
+        if self.only_scores() {
+            return "scores of payments, within the limits of an earlier training".to_owned();
+        }
+        let later = if self.has_kept_forest() { ", also in later jobs" } else { "" };
         format!(
-            "row counts by severity in the leaves of {} trees, and scores of payments",
+            "row counts by severity in the leaves of {} trees, and scores of payments{later}",
             self.trees
         )
     }
@@ -164,12 +170,20 @@ impl PaymentsJobSpec {
             ));
         }
         within("class_bits", self.class_bits.into(), 1, MAX_CLASS_BITS.into())?;
-        within("trees", self.trees.into(), 1, u16::MAX.into())?;
-        within("depth", self.depth.into(), 1, MAX_LEVELS.into())?;
+        if self.strict && self.has_kept_forest() {
+            return Err(WorkloadError::Parties(
+                "a strict forest ends with its job's key, so it cannot be kept; remove versions",
+            ));
+        }
+        if self.only_scores() {
+            within("depth", self.depth.into(), 0, self.banks.len() as u64)?;
+        } else {
+            within("trees", self.trees.into(), 1, u16::MAX.into())?;
+            within("depth", self.depth.into(), 1, MAX_LEVELS.into())?;
+            within("rows_per_account", self.rows_per_account.into(), 1, u32::MAX.into())?;
+            within("max_rows", self.max_rows, 1, MAX_PAYMENTS)?;
+        }
         within("part_rows", self.part_rows.into(), 1, PART_ROWS.into())?;
-        within("rows_per_account", self.rows_per_account.into(), 1, u32::MAX.into())?;
-        within("max_rows", self.max_rows, 1, MAX_PAYMENTS)?;
-        within("versions", self.versions.into(), 1, u32::MAX.into())?;
         within("queries.total", self.queries.total, 0, MAX_QUERIED)?;
         within("queries.window_ms", self.queries.window_ms, 1, u64::MAX)
     }

@@ -12,6 +12,7 @@ pub use crate::accountant::limit::{
     open_accountant,
 };
 pub use crate::accountant::terms::{ChargeTerms, RowBudget};
+pub use crate::forests::{FOREST_DATA, StoredForest};
 pub use crate::legacy::outage::OutageCause;
 pub use crate::position::{PendingExchange, PositionCounter, is_behind, skip_lost_positions};
 pub use crate::services::client_certificate::use_client_certificate;

@@ -309,6 +309,13 @@ impl Ask {
         self
     }
 
+    /// Returns this request, whose answer the peer may hold back for `wait`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn allow_wait(self, wait: Duration) -> Self {
+        Self { wait, ..self }
+    }
+
     /// `GET` of what the peer may hold back for `wait_ms`, until there is news of what `query` knows.
     pub(crate) fn waiting(url: String, wait_ms: u64, query: &impl Serialize) -> Self {
         let fields = match serde_json::to_value(query) {

@@ -20,8 +20,9 @@ use super::{
 use crate::clock::os_rng;
 
 /// Kinds of the records and machines that follow from a party's rows.
-pub(super) const INPUTS: [&str; 19] = [
+pub(super) const INPUTS: [&str; 20] = [
     "bulk",
+    "forest-data",
     "payments-kept",
     "payments-out",
     "payments-piece",

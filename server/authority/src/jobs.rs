@@ -62,6 +62,7 @@ pub(crate) async fn register(
         return super::vertical::register(&authority, job, manifest, has_entry).await;
     }
     let tagged = super::tag_keys::note_job(&authority, &manifest, query.as_deref()).await?;
+    let forest = super::forests::admit(&authority, &manifest).await?;
     let (parties, state) = (authority.parties(), authority.clone());
     let register = move |known: Option<AuthorityJob>, cx: &mut Context<'_>| {
         let config = &state.config;
@@ -74,7 +75,7 @@ pub(crate) async fn register(
             let why = "this authority was started without --aggregator, so it cannot fetch the ciphertexts of a threshold job";
             return Err(Rejection::new(Code::BadManifest, why).into());
         }
-        let rows = if known.is_none() { tagged } else { Batch::new() };
+        let rows = if known.is_none() { tagged.and(forest?) } else { Batch::new() };
         let (next, outputs) = match known {
             Some(job) => job.handle(
                 cx,

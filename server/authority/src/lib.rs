@@ -22,6 +22,7 @@ pub mod encrypted;
 mod endings;
 mod enrollments;
 pub mod epochs;
+mod forests;
 mod health;
 mod invitations;
 mod jobs;
@@ -459,6 +460,7 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         .long(M::POST, &job("payments"), service, payments::letter)
         .long(M::POST, &job("end"), service, endings::end)
         .on(M::POST, &job("tombstones"), service, abort_certificates::bury)
+        .on(M::DELETE, "/v1/forests/{job}", operator, forests::retire)
         .on(M::GET, "/v1/budget", budget, budget::budget)
         .on(M::GET, "/v1/accounts", watching, budget::accounts)
         .on(M::GET, "/v1/history", watching, review::history)

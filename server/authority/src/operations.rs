@@ -82,6 +82,7 @@ pub fn list() -> Vec<Operation> {
         )
         .with(201),
         get("GET /v1/parties", "Lists all parties", many::<ListedParty>()),
+        get("DELETE /v1/forests/{job}", "Retires the forest of a payments training", nothing()),
         get("DELETE /v1/parties/{party}", "Removes a party from all future rounds", nothing()),
         send(
             "POST /v1/services",

@@ -27,6 +27,7 @@ use quorate_protocols::round::authority::AuthorityJob as RoundJob;
 use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::round::messages::Message;
 use quorate_protocols::wire::Signed;
+use quorate_runtime::accountant::BudgetError;
 use quorate_runtime::kept::JobBlobs;
 use quorate_runtime::machine::in_context;
 use quorate_runtime::store::Batch;
@@ -36,7 +37,7 @@ use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 
 use super::computation_lock::ComputationLock;
-use super::{Authority, SharedAuthority, key_posts};
+use super::{Authority, SharedAuthority, forests, key_posts};
 
 /// Jobs whose key is kept prepared.
 const PREPARED: usize = 8;
@@ -215,6 +216,7 @@ async fn handled(
         kept,
         identity: Arc::clone(&identity),
     };
+    let before = machine.clone();
     // Heavy, and for as long as nobody else steps this job's machine.
     let work = move || {
         let (machine, outputs) = step(&tools, machine, &message)?;
@@ -222,7 +224,16 @@ async fn handled(
     };
     let stepped = quorate_runtime::ports::compute(work).await;
     let (tools, message, machine, outputs) = stepped.map_err(|_| Failure::Interrupted)??;
-    seal(commit(authority, id, &tools, &message, (machine, outputs)).await?)
+    let store = authority.payments.store();
+    let booked = match forests::book(store, &prepared.manifest, &before, &machine).await {
+        Ok(booked) => booked,
+        Err(BudgetError::Store(error)) => return Err(error.into()),
+        Err(BudgetError::Refused(rejection)) => {
+            authority.driver.log_refusal(&id, &rejection).await?;
+            return seal(refusing(&identity, &before, &message, rejection)?);
+        }
+    };
+    seal(commit(authority, id, &tools, &message, (machine, outputs), booked).await?)
 }
 
 /// The answer by which the network hears of a rejection.
@@ -317,8 +328,9 @@ async fn commit(
     tools: &AuthorityResources,
     message: &RelayedMessage,
     (machine, outputs): (PaymentsAuthorityJob, Vec<PaymentsAuthorityOutput>),
+    mut batch: Batch,
 ) -> Result<Vec<RelayedMessage>, Problem> {
-    let (mut answers, mut rest, mut batch) = (Vec::new(), Vec::new(), Batch::new());
+    let (mut answers, mut rest) = (Vec::new(), Vec::new());
     let mut rejection = None;
     for output in outputs {
         match output {

@@ -32,6 +32,17 @@ pub(super) fn one_job(jobs: Vec<JobStatus>, text: &str) -> anyhow::Result<JobSta
     }
 }
 
+/// Parses the id of a job, or its beginning.
+pub(super) fn beginning_of_id(text: &str) -> Result<String, String> {
+    let Ok(text) = id_in(text);
+    let digits = text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
+    if digits && (1..=64).contains(&text.len()) {
+        return Ok(text);
+    }
+    Err("expected a job id of 64 lower-case hex digits, or a prefix of one; see `quorate job list`"
+        .to_owned())
+}
+
 #[cfg(test)]
 mod tests {
     use super::id_in;

@@ -25,6 +25,7 @@ mod output_file;
 mod party;
 mod predict;
 mod predict_joined;
+mod predict_payments;
 mod remarks;
 mod rotation;
 mod rows;

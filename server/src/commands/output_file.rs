@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::PathBuf;
 
+use anyhow::ensure;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use quorate_runtime::invitations::InvitationLine;
 use zeroize::Zeroizing;
@@ -23,6 +24,29 @@ pub(super) fn output_file() -> impl TypedValueParser<Value = PathBuf> {
             None => Ok(path),
         }
     })
+}
+
+/// Fails if one of the `outputs` would replace one of the `inputs`, or become a part of an input folder.
+pub(super) fn protect_inputs<'a>(
+    outputs: &[(&str, &Option<PathBuf>)],
+    inputs: impl IntoIterator<Item = &'a PathBuf>,
+) -> anyhow::Result<()> {
+    let inputs = Vec::from_iter(inputs.into_iter().filter_map(|file| file.canonicalize().ok()));
+    for (flag, output) in outputs {
+        let Some(output) = output else { continue };
+        ensure!(
+            !output.canonicalize().is_ok_and(|file| file.is_file() && inputs.contains(&file)),
+            "{flag} names the input file {}; choose a different file",
+            output.display()
+        );
+        let folder = std::path::absolute(output).ok();
+        let folder = folder.and_then(|output| output.parent()?.canonicalize().ok());
+        ensure!(
+            !folder.is_some_and(|own| inputs.iter().any(|input| own.starts_with(input))),
+            "{flag} is inside the table's folder and would become one of its parts; choose another folder"
+        );
+    }
+    Ok(())
 }
 
 fn recognise(head: &[u8]) -> Option<&'static str> {

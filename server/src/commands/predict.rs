@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
-use quorate_client::internal::JoinedModel;
+use quorate_client::internal::{JoinedModel, PaymentsModel};
 use quorate_client::learn::boost::{OwnCovers, XgboostFile};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::reasons::Reasons;
 use quorate_client::learn::threshold::AlertChoice;
-use quorate_client::schema_file::SchemaDocument;
+use quorate_client::schema_file::{SchemaDocument, read_text};
 use quorate_client::scoring::{RowsToScore, read_amounts};
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{OwnColumns, spreadsheet_text};
@@ -20,10 +20,10 @@ use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
 
 use super::card::NOISY_FIGURES;
-use super::output_file::output_file;
-use super::predict_joined;
+use super::output_file::{output_file, protect_inputs};
 use super::rows::{number, texts, write};
 use super::unusable::UnusableLimits;
+use super::{predict_joined, predict_payments};
 
 /// Arguments of `quorate predict`.
 #[derive(Debug, Args)]
@@ -34,10 +34,10 @@ pub(super) struct PredictArgs {
     /// Table to score, with the model's columns, in CSV, xlsx or Parquet format: a file, a folder of parts, or - for
     /// standard input.
     rows: PathBuf,
-    /// Tables of the other parties, for a model of `quorate train --identifier`. Every row of the label holder then gets
-    /// a line, with a score or a note. Flags for alerts, reasons and schemas do not apply.
+    /// Tables of the other parties, for a model of `quorate train --identifier` or `--payments`. Every row of the label
+    /// holder or the network then gets a line, with a score or a note. Flags for alerts and reasons do not apply.
     #[arg(value_name = "MORE")]
-    #[arg(conflicts_with_all = ["id", "schema", "alerts", "precision", "amount", "reasons", "contributions", "features", "add"])]
+    #[arg(conflicts_with_all = ["id", "alerts", "precision", "amount", "reasons", "contributions", "features", "add"])]
     partners: Vec<PathBuf>,
     /// Output file for the scores. The default is standard output.
     #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
@@ -100,22 +100,23 @@ enum TreeChoice {
 /// When a file can't be read, or the rows do not fit the model.
 pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     let files = Vec::from_iter([&args.rows].into_iter().chain(&args.partners));
-    let inputs = Vec::from_iter(files.iter().filter_map(|file| file.canonicalize().ok()));
-    let same = |out: &PathBuf| out.canonicalize().is_ok_and(|out| inputs.contains(&out));
-    ensure!(
-        !args.out.as_ref().is_some_and(same),
-        "--out names the input file; choose a different file for the scores"
-    );
-    let is_inside = |out: &PathBuf| {
-        let folder =
-            std::path::absolute(out).ok().and_then(|out| out.parent()?.canonicalize().ok());
-        folder.is_some_and(|own| inputs.iter().any(|rows| own.starts_with(rows)))
-    };
-    ensure!(
-        !args.out.as_ref().is_some_and(is_inside),
-        "--out is inside the table's folder and would become one of its parts; choose another folder"
-    );
+    protect_inputs(
+        &[
+            ("--out", &args.out),
+            ("--contributions", &args.contributions),
+            ("--features", &args.features),
+        ],
+        files.iter().copied().chain([&args.model]).chain(&args.schema),
+    )?;
+    if let Some(model) = PaymentsModel::read(&args.model)? {
+        let (options, schema) = (args.table.options(), args.schema.as_deref().map(read_text));
+        let schema = schema.transpose()?;
+        return predict_payments::run(&model, &files, &options, schema.as_deref(), || {
+            open_output(args)
+        });
+    }
     if let Some(model) = JoinedModel::read(&args.model)? {
+        ensure!(args.schema.is_none(), "this model holds its schemas; remove --schema");
         let options = args.table.options();
         return predict_joined::run(&model, files, &options, &args.limits, || open_output(args));
     }

@@ -43,10 +43,15 @@ fn has_columns(file: &Path, options: &ReadOptions, schema: &SchemaDocument) -> a
     Ok(names.try_for_each(|name| header.source_position(name).map(drop))?)
 }
 
-/// Returns whether a file's name begins with that of a party, as in `bureau-june.csv`.
-fn is_named_after(file: &Path, party: &str) -> bool {
+/// Returns whether a file's name begins with that of a party, as in `bureau-june.csv`. Separators do not count.
+pub(super) fn is_named_after(file: &Path, party: &str) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-    name.strip_prefix(party).is_some_and(|rest| !rest.starts_with(char::is_alphanumeric))
+    let party = party.replace(|c: char| !c.is_alphanumeric(), "");
+    let mut start = String::new();
+    name.split(|c: char| !c.is_alphanumeric()).any(|word| {
+        start.push_str(word);
+        start == party
+    })
 }
 
 /// Returns the table of each party: the file that has its columns, or of several the one with its name.

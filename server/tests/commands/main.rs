@@ -29,6 +29,7 @@ mod monthly;
 mod monthly_windows;
 mod operations;
 mod own_rows;
+mod payments;
 mod private_trees;
 mod proxy;
 mod queue;

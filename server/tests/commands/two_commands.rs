@@ -34,11 +34,11 @@ fn read_command(protocol: &str) -> String {
         .replace("{lender,bureau,network}.csv", "lender.csv bureau.csv network.csv")
 }
 
-fn read(world: &Testbed, file: &str) -> String {
+pub(super) fn read(world: &Testbed, file: &str) -> String {
     std::fs::read_to_string(world.path(file)).unwrap()
 }
 
-fn list_cells(text: &str) -> Vec<Vec<&str>> {
+pub(super) fn list_cells(text: &str) -> Vec<Vec<&str>> {
     text.lines().skip(1).map(|line| line.split(',').collect()).collect()
 }
 
@@ -111,7 +111,7 @@ fn leading_zeros_match_and_equal_columns_need_the_names_of_their_files() {
 }
 
 /// Starts one authority and an aggregator, at the `known` addresses if there are any.
-fn serve(world: &mut Testbed, known: Option<[String; 2]>) -> [String; 2] {
+pub(super) fn serve(world: &mut Testbed, known: Option<[String; 2]>) -> [String; 2] {
     let address = |at: usize| {
         known.as_ref().map_or("127.0.0.1:0", |urls| urls[at].trim_start_matches("http://"))
     };

@@ -6,7 +6,8 @@ use quorate_protocols::job::{AcceptancePolicy, Manifest};
 use quorate_protocols::policy::MOST_EPSILON;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
-use quorate_runtime::internal::{ChargeTerms, list_limits};
+use quorate_protocols::workload::Workload;
+use quorate_runtime::internal::{ChargeTerms, StoredForest, list_limits};
 
 use super::rules::{self, Rule, StoredFacts, find_own_noise_factor};
 use crate::accountant::{Accountant, BudgetError};
@@ -32,6 +33,7 @@ impl Gate<'_> {
         self.accountant.bind(job.hash(), self.find_terms(job).await?);
         let mut stored = self.describe_resumed();
         stored.is_new = !self.store.has_machine(&job.hash().to_string()).await?;
+        stored.forest = Some(StoredForest::find(self.store, job).await?.map(|found| found.ledger));
         if stored.is_new {
             let start = job.workload.find_starting_model();
             if let Some(name) = start.and_then(|model| model.name_sealed_model(&job.workload)) {
@@ -46,7 +48,14 @@ impl Gate<'_> {
     /// Returns the facts of a job that the party has joined, which need no store.
     pub(super) fn describe_resumed(&self) -> StoredFacts {
         let (party, minima) = (self.party.clone(), self.minima.clone());
-        StoredFacts { party, minima, is_new: false, has_unknown_start: false, beyond_limit: None }
+        StoredFacts {
+            party,
+            minima,
+            is_new: false,
+            has_unknown_start: false,
+            beyond_limit: None,
+            forest: None,
+        }
     }
 
     /// Returns which budgets pay for a job, and how much.
@@ -83,7 +92,10 @@ impl Gate<'_> {
         {
             return Ok(find_excess_trainings(self.store, &budgets, trainings, most).await?);
         }
-        let rounds = job.workload.rounds();
+        let rounds = match &job.workload {
+            Workload::Payments(spec) => u32::from(spec.has_kept_forest()),
+            other => other.rounds(),
+        };
         let Some(mut charge) = job.charge(0).filter(|_| rounds > 0) else { return Ok(None) };
         // Any other job without `format = 2` runs until its own total is spent.
         if BudgetLimit::of(&charge.noise) != BudgetLimit::SetByOwner && !owner.counts_own_noise() {

@@ -2,7 +2,7 @@
 
 use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::fedv;
-use quorate_protocols::internal::TreeKind;
+use quorate_protocols::internal::{ForestLedger, TreeKind};
 use quorate_protocols::job::{AcceptancePolicy, Manifest};
 use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -25,6 +25,8 @@ pub(super) struct StoredFacts {
     pub(super) has_unknown_start: bool,
     /// Why the job's noise, or its count as a sealed training, exceeds a limit.
     pub(super) beyond_limit: Option<Rejection>,
+    /// The ledger of the payments forest that the job keeps or uses. `None` if no store was asked.
+    pub(super) forest: Option<Option<ForestLedger>>,
 }
 
 /// The jobs that a rule binds.
@@ -58,6 +60,8 @@ pub(super) const RULES: &[Rule] = &[
     Rule { name: "O12", binds: Binds::NewJobs, check: reject_lone_scores },
     Rule { name: "O13", binds: Binds::NewJobs, check: require_budget },
     Rule { name: "O14", binds: Binds::NewJobs, check: reject_lone_party },
+    Rule { name: "O15", binds: Binds::AllJobs, check: require_named_key_holder },
+    Rule { name: "O16", binds: Binds::AllJobs, check: require_known_forest },
 ];
 
 /// Returns the objection of the first of the `rules` that has one.
@@ -292,4 +296,28 @@ fn reject_lone_party(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Ver
         true => Err(PartyError::SeenAlone { title: job.title.clone() }),
         false => Ok(()),
     }
+}
+
+/// # Security
+/// The key holder and the network together can read every flag that is queried.
+fn require_named_key_holder(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
+    let Workload::Payments(spec) = &job.workload else { return Ok(()) };
+    // The owner can still start the right program, so the party does not leave the job.
+    match spec.find_key_holder() {
+        holder if holder == owner.key_holder.as_ref() => Ok(()),
+        Some(holder) => Err(PartyError::Config(format!(
+            "the job lets {holder} decrypt labels; if you agree, take part with `quorate-tfhe` and --key-holder {holder}"
+        ))),
+        None => Err(PartyError::Config(
+            "the job has no key holder; take part with `quorate party`".into(),
+        )),
+    }
+}
+
+fn require_known_forest(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
+    // A key holder has trained nothing, and the authority books its job's limit.
+    let is_holder = matches!(&job.workload, Workload::Payments(spec) if spec.find_key_holder() == Some(&stored.party));
+    let Some(forest) = stored.forest.as_ref().filter(|_| !is_holder) else { return Ok(()) };
+    let requires_noise = stored.minima.require_noise || owner.requires_sealing();
+    Ok(ForestLedger::admit(forest.as_ref(), job, requires_noise)?)
 }

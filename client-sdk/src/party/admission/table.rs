@@ -7,20 +7,22 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use quorate_models::internal::find_scaling_fault;
+use quorate_models::internal::{Remark, find_scaling_fault};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::workload::{ColumnRole, Schema, WorkloadKind};
+use quorate_protocols::workload::{ColumnRole, Schema, Workload, WorkloadKind};
 
 use super::gate::Gate;
 use super::rules::hides_party;
 use crate::api::Hex32;
 use crate::learn::LearnError;
+use crate::party::data::JobInput;
 use crate::party::finding::TableFinding;
 use crate::party::own_checks::read_table;
 use crate::party::owner_rules::OwnerRules;
+use crate::party::payments::kept::foretell;
 use crate::party::records::MACHINE;
-use crate::party::{DataSource, PartyCore, PartyData, PartyError, off_thread};
+use crate::party::{DataSource, PartyCore, PartyError, off_thread};
 use crate::ports::compute;
 use crate::table::VectorFile;
 
@@ -47,15 +49,18 @@ impl<'a> TableCheck<'a> {
     }
 
     /// Checks the rows, and returns them as the job wants them.
-    pub(in crate::party) async fn read_rows(
-        self,
-    ) -> anyhow::Result<(PartyData, Vec<TableFinding>)> {
+    pub(in crate::party) async fn read_rows(self) -> anyhow::Result<(JobInput, Vec<TableFinding>)> {
         self.check_scaling().await?;
         self.check_roles().await?;
         let Self { party, owner, manifest, source } = self;
         let memory = party.memory(manifest).await?;
         let is_new = memory.as_ref().is_some_and(|memory| !memory.is_resumed);
-        let read = source.read_with(&party.name, manifest, memory).await?;
+        let mut read = source.read_with(&party.name, manifest, memory).await?;
+        if let (JobInput::Payments(file), Workload::Payments(spec)) = (&read.0, &manifest.workload)
+        {
+            let warnings = foretell(&party.store, manifest, spec, file).await?;
+            read.1.extend(warnings.into_iter().map(Remark::warning).map(TableFinding::Remark));
+        }
         // Without a decision, only the rows show which months pay.
         if is_new
             && owner.decision().is_none()

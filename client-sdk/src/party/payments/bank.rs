@@ -1,9 +1,12 @@
 //! The bank's side: it answers what the network asks, from its accounts.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_crypto::threshold::KeySecret;
+use quorate_models::internal::code_key;
+use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::pv4fad::bank::{BankJob, BankTools};
 use quorate_protocols::pv4fad::messages::RelayedMessage;
@@ -13,8 +16,10 @@ use quorate_protocols::round::aggregator::Outcome;
 use super::super::event::elapsed_ms;
 use super::super::job::JoinedJob;
 use super::super::{PartyError, PartyEvent};
+use super::limits::book_accounts;
 use super::stored_role::{Committed, PaymentsOutput, StoredRole};
 use super::{PaymentsFinished, PreparedJobKey, off_thread};
+use crate::accountant::BudgetError;
 use crate::api::MAX_WAIT_MS;
 use crate::machine::in_context;
 use crate::payments::bank::AccountBook;
@@ -30,6 +35,7 @@ struct BankResources {
     share: KeySecret,
     book: AccountBook,
     kept: JobBlobs,
+    has_doubted: AtomicBool,
 }
 
 /// Returns whether the bank has handled a letter of `job`. Its first stored step only starts the machine.
@@ -53,13 +59,14 @@ pub(super) async fn run(
         Ok((bank?, Vec::new()))
     };
     let mut role = StoredRole::open(party, (BANK, &run.id), job.clone(), fresh).await?;
-    let tools = Arc::new(BankResources { keys, share, book, kept: role.kept.clone() });
+    let (kept, has_doubted) = (role.kept.clone(), AtomicBool::new(false));
+    let tools = Arc::new(BankResources { keys, share, book, kept, has_doubted });
     let outcome = loop {
         let sent = role.send().await?;
         let mail = role.collect(Duration::from_millis(MAX_WAIT_MS), &sent).await?;
         for (number, letter) in &mail.letters {
             if let Some(message) = role.read(*number, letter).await? {
-                answer(&mut role, &tools, *number, message).await?;
+                answer(run, &mut role, &tools, *number, message).await?;
             }
         }
         if let Some(outcome) = mail.outcome {
@@ -72,6 +79,7 @@ pub(super) async fn run(
 
 /// Handles one letter.
 async fn answer(
+    run: &JoinedJob<'_>,
     role: &mut StoredRole<'_, BankJob>,
     tools: &Arc<BankResources>,
     number: u64,
@@ -90,11 +98,38 @@ async fn answer(
     })
     .await?;
     let (next, said) = stepped?;
-    let before = role.machine().clone();
-    if let Committed::Spent(rejection) = role.commit(next, said, Some(number), Batch::new()).await?
+    if let Some(detail) = doubt_book(&tools.book, &message)
+        && !tools.has_doubted.swap(true, Ordering::Relaxed)
     {
-        let detail = rejection.detail.clone();
-        role.party.report(&PartyEvent::BudgetSpent { round: message.version(), detail });
+        role.party.report(&PartyEvent::DataNote { detail });
+    }
+    let before = role.machine().clone();
+    let accounts = match &message {
+        RelayedMessage::QueryAsk(_, asked)
+            if next.count_selections() > before.count_selections()
+                && ForestLedger::identify(&run.manifest).is_some() =>
+        {
+            asked.peek()?.accounts.iter().map(|account| code_key(&account.account)).collect()
+        }
+        _ => Vec::new(),
+    };
+    let refusal = match book_accounts(run, &accounts).await {
+        Ok((_turn, booked)) => match role.commit(next, said, Some(number), booked).await? {
+            Committed::Done => None,
+            Committed::Spent(rejection) => {
+                let detail = rejection.detail.clone();
+                role.party.report(&PartyEvent::BudgetSpent { round: message.version(), detail });
+                Some(rejection)
+            }
+        },
+        Err(BudgetError::Refused(rejection)) => {
+            let (code, detail) = (rejection.code.as_str().to_owned(), rejection.detail.clone());
+            role.party.report(&PartyEvent::Refused { code, detail });
+            Some(rejection)
+        }
+        Err(BudgetError::Store(error)) => return Err(error.into()),
+    };
+    if let Some(rejection) = refusal {
         let audit_event = AuditEvent::job("refused", rejection.to_string());
         let identity = &role.party.keys.identity;
         let answer = in_context(identity, |cx| before.refuse(cx, &message, &rejection));
@@ -103,6 +138,20 @@ async fn answer(
     }
     role.party.report(&PartyEvent::Handled { message: name, ms: elapsed_ms(start) });
     Ok(())
+}
+
+/// Returns a warning for the bank's owner if the `book` lacks most accounts of a `message`.
+fn doubt_book(book: &AccountBook, message: &RelayedMessage) -> Option<String> {
+    let accounts = match message {
+        RelayedMessage::QueryAsk(_, asked) => asked.peek().ok()?.accounts,
+        // Only payees have names, and padding has none.
+        RelayedMessage::JoinPart(part) => {
+            let rows = part.peek().ok()?.rows.into_iter();
+            rows.map(|row| row.account).filter(|account| !account.name.is_empty()).collect()
+        }
+        _ => return None,
+    };
+    book.doubt(accounts.iter().map(|account| account.account.as_str()))
 }
 
 /// Erases lists, answers and the share of the key.

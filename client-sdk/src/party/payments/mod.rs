@@ -5,7 +5,13 @@
 //! number are one commit, and only then is anything sent or the letter erased at the aggregator.
 
 mod bank;
+pub(crate) mod kept;
+pub(crate) mod labels;
+pub(crate) mod limits;
+mod mailbox;
 mod network;
+mod once;
+mod plan;
 mod stored_role;
 
 use std::sync::Arc;
@@ -14,14 +20,20 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::threshold::elgamal::ElGamal;
 use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::{ThresholdKey, ThresholdScheme};
+use quorate_models::internal::PaymentFile;
+use quorate_protocols::internal::PaymentsKind;
+use quorate_protocols::job::Manifest;
 use quorate_protocols::pv4fad::PaymentsJob;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
-use quorate_protocols::workload::Workload;
+use quorate_protocols::workload::{PaymentsJobSpec, Workload};
+use quorate_runtime::internal::FOREST_DATA;
 
 pub(super) use self::bank::has_answered;
+use self::kept::ForestEnd;
 pub(super) use self::network::NETWORK;
 pub(super) use self::stored_role::PIECE;
+use super::job::JoinedJob;
 use super::run::JobRun;
 use super::{PartyCore, PartyError, off_thread};
 use crate::payments::bank::AccountBook;
@@ -39,6 +51,8 @@ pub enum PaymentsPart {
 }
 
 /// What the network does in one run: it trains a model version, scores payments and ends the job.
+///
+/// In a job that keeps its forest, the last `score` payments are scored, and the others train. A scoring job scores all.
 pub struct NetworkTask {
     /// Its payments, in order of time.
     pub payments: Vec<Payment>,
@@ -87,7 +101,68 @@ impl PreparedJobKey {
 /// Adds the writes that erase a role's machine, lists and letters.
 pub(super) fn erase(store: &Store, job: &str, batch: Batch) -> Batch {
     let (batch, prefix) = (JobBlobs::new(store, job).erase(batch), format!("{job}/"));
+    let batch = batch.del_records(FOREST_DATA, &prefix);
     batch.del_records(stored_role::OUT, &prefix).del_records(PIECE, &prefix)
+}
+
+/// Returns the key of a record that the end of its job erases.
+fn locate_run(job: &Manifest, name: &str) -> String {
+    format!("{}/{name}", job.hash())
+}
+
+/// Passes the network's preparation on. If its payments do not fit the job, it leaves first.
+async fn leave_if_unfit<T>(
+    run: &JoinedJob<'_>,
+    prepared: Result<T, PartyError>,
+) -> Result<T, PartyError> {
+    if matches!(prepared, Err(PartyError::Config(_)))
+        && let Err(error) = run.party.leave(&run.hash, Code::DataUnfit).await
+    {
+        tracing::debug!(%error, "the aggregator was not told that the payments do not fit the job");
+    }
+    prepared
+}
+
+/// A job whose key is made.
+struct KeyedJob<'a> {
+    run: JobRun<'a>,
+    spec: PaymentsJobSpec,
+    job: PaymentsJob,
+    keys: Arc<PreparedJobKey>,
+    /// How the job ended, if it is over already.
+    over: Option<Outcome>,
+}
+
+impl<'a> KeyedJob<'a> {
+    async fn join(party: &'a PartyCore, job: Hash, is_network: bool) -> Result<Self, PartyError> {
+        let mut run = JobRun::load_or_join(party, job.into()).await?;
+        let Workload::Payments(spec) = run.job.manifest.workload.clone() else {
+            return Err(Rejection::new(Code::BadManifest, "this is not a payments job").into());
+        };
+        match (spec.network == party.name, is_network) {
+            (true, true) => party.check_not_erased(&job.into()).await?,
+            (true, false) => return Err(kept::unfit("the job's network must supply payments")),
+            (false, true) => return Err(kept::unfit("a bank of the job must supply its accounts")),
+            (false, false) => {}
+        }
+        let (key, over) = run.until_key().await?;
+        if spec.kind() == PaymentsKind::Training && matches!(over, None | Some(Outcome::Done)) {
+            limits::open_ledger(&run.job, is_network).await?;
+        }
+        let job = PaymentsJob::of(&run.job.manifest, &key)?;
+        let keys = Arc::new(PreparedJobKey::of(&job)?);
+        Ok(Self { run, spec, job, keys, over })
+    }
+}
+
+/// Takes part in a job of a kept forest as its network, until it ends.
+pub(super) async fn run_forest(
+    party: &PartyCore,
+    job: Hash,
+    file: PaymentFile,
+) -> Result<ForestEnd, PartyError> {
+    let KeyedJob { run, spec, job, keys, .. } = KeyedJob::join(party, job, true).await?;
+    kept::run(&run.job, &spec, job, keys, file).await
 }
 
 /// Takes part in a payments job until it ends.
@@ -96,26 +171,22 @@ pub(super) async fn run(
     job: Hash,
     part: PaymentsPart,
 ) -> Result<PaymentsFinished, PartyError> {
-    let mut run = JobRun::load_or_join(party, job.into()).await?;
-    let Workload::Payments(spec) = &run.job.manifest.workload else {
-        return Err(Rejection::new(Code::BadManifest, "this is not a payments job").into());
-    };
-    let is_network = spec.network == party.name;
-    if is_network {
-        party.check_not_erased(&job.into()).await?;
-    }
-    let (key, over) = run.until_key().await?;
-    let job = PaymentsJob::of(&run.job.manifest, &key)?;
-    let keys = Arc::new(PreparedJobKey::of(&job)?);
-    match (part, is_network) {
-        (PaymentsPart::Network(task), true) => network::run(&run.job, job, keys, task).await,
-        (PaymentsPart::Bank(book), false) => match over {
-            Some(outcome) => Ok(PaymentsFinished { outcome, network: None }),
-            None => bank::run(&run.job, job, keys, book).await,
-        },
-        (_, true) => Err(PartyError::Config("the job's network must supply payments".to_owned())),
-        (_, false) => {
-            Err(PartyError::Config("a bank of the job must supply its accounts".to_owned()))
+    let is_network = matches!(part, PaymentsPart::Network(_));
+    let KeyedJob { run, spec, job, keys, over } = KeyedJob::join(party, job, is_network).await?;
+    match (part, over) {
+        (PaymentsPart::Network(task), _) if spec.has_kept_forest() => {
+            let scored = if spec.only_scores() { usize::MAX } else { task.score };
+            let file = PaymentFile::split(task.payments, scored);
+            let first = file.training.len();
+            let ForestEnd { outcome, lines, mut network, .. } =
+                kept::run(&run.job, &spec, job, keys, file).await?;
+            network.scores.iter_mut().for_each(|(row, _)| *row += first);
+            let unscored = (first..).zip(&lines).filter(|(_, line)| line.score.is_none());
+            network.unscored = unscored.map(|(row, _)| row).collect();
+            Ok(PaymentsFinished { outcome, network: Some(network) })
         }
+        (PaymentsPart::Network(task), _) => once::run(&run.job, job, keys, task).await,
+        (PaymentsPart::Bank(_), Some(outcome)) => Ok(PaymentsFinished { outcome, network: None }),
+        (PaymentsPart::Bank(book), None) => bank::run(&run.job, job, keys, book).await,
     }
 }

@@ -9,23 +9,24 @@ use quorate_protocols::pv4fad::aggregator::PaymentsAggregatorJob;
 use quorate_protocols::pv4fad::bank::BankJob;
 use quorate_protocols::pv4fad::messages::RelayedMessage;
 use quorate_protocols::pv4fad::network::NetworkJob;
-use quorate_protocols::pv4fad::relay::{Collect, PaymentsMessage, RelayDelivery};
+use quorate_protocols::pv4fad::relay::{PaymentsMessage, RelayDelivery};
 use quorate_protocols::pv4fad::{Envelope, Keep, PaymentsJob, blob_hash};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::messages::Message as Control;
 use quorate_protocols::stored::Stored;
-use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, decode, encode};
+use quorate_protocols::wire::{Name, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
 use super::super::calls::CallReply;
 use super::super::state::AGGREGATOR;
 use super::super::{PartyCore, PartyError, PartyEvent};
+use super::mailbox::Mailbox;
 use crate::accountant::BudgetError;
 use crate::api::Hex32;
 use crate::host::{Host, HostStep};
 use crate::payments::kept::JobBlobs;
 use crate::store::{Batch, StoreError};
-use crate::transport::{Ask, CallError};
+use crate::transport::CallError;
 
 /// Kind of the records with what is still to be sent, by job and number.
 pub(super) const OUT: &str = "payments-out";
@@ -111,7 +112,6 @@ pub(super) struct StoredRole<'a, M> {
     pub(super) kept: JobBlobs,
     kind: &'static str,
     id: String,
-    url: String,
     job: PaymentsJob,
     machine: M,
     /// `None` until the first step is stored.
@@ -146,7 +146,6 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         job: PaymentsJob,
         fresh: impl FnOnce() -> Result<(M, Vec<PaymentsOutput>), PartyError>,
     ) -> Result<Self, PartyError> {
-        let url = format!("{}/payments", party.job_url(&Hex32::from(job.manifest)));
         let kept = JobBlobs::new(&party.store, id);
         let id = id.to_owned();
         let host = Host::load(&party.store, kind, &id).await?;
@@ -160,11 +159,11 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
             let hashes = known.iter().map(|(name, bytes)| (name.clone(), blob_hash(bytes)));
             let pieces = hashes.collect();
             let machine = M::whole(known)?;
-            return Ok(Self { party, kept, kind, id, url, job, machine, host, pieces });
+            return Ok(Self { party, kept, kind, id, job, machine, host, pieces });
         }
         let (machine, said) = fresh()?;
         let (pieces, first) = (BTreeMap::new(), machine.clone());
-        let mut role = Self { party, kept, kind, id, url, job, machine: first, host, pieces };
+        let mut role = Self { party, kept, kind, id, job, machine: first, host, pieces };
         role.commit(machine, said, None, Batch::new()).await?;
         Ok(role)
     }
@@ -309,24 +308,7 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         sent: &SendOutcome,
     ) -> Result<RelayDelivery, PartyError> {
         let wait = if matches!(sent, SendOutcome::Later) { wait.min(AGAIN) } else { wait };
-        let collect = Collect {
-            job: self.job.manifest,
-            party: self.party.name.clone(),
-            after: self.counters().handled,
-            wait_ms: u64::try_from(wait.as_millis()).unwrap_or(u64::MAX),
-        };
-        let collect = Signed::sign(collect, &self.party.keys.identity).signed().clone();
-        let body = Control::Payments(PaymentsMessage::Collect(collect)).to_wire();
-        let ask = Ask::post(self.url.clone(), body);
-        let most = MAX_MESSAGE_BYTES + 64;
-        let answer = self.party.http.insist(AGGREGATOR, &ask, most).await?;
-        let Control::Payments(PaymentsMessage::Mail(mut mail)) = Control::from_wire(&answer)?
-        else {
-            let why = "no mail".to_owned();
-            return Err(CallError::BadAnswer { peer: AGGREGATOR.into(), why }.into());
-        };
-        mail.letters.retain(|(number, _)| *number > self.counters().handled);
-        Ok(mail)
+        self.mailbox().collect(self.counters().handled, wait).await
     }
 
     /// The message in a letter; a letter that is none is stored as handled, so that it is erased.
@@ -356,13 +338,8 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         }
     }
 
-    /// Sends a message of this role to the aggregator itself, until it is answered.
-    pub(super) async fn tell(&self, message: PaymentsMessage) -> Result<(), PartyError> {
-        let ask = Ask::post(self.url.clone(), Control::Payments(message).to_wire());
-        match self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
-            Err(error) if error.is(Code::WrongState) => Ok(()),
-            done => Ok(done.map(drop)?),
-        }
+    pub(super) fn mailbox(&self) -> Mailbox<'a> {
+        Mailbox { party: self.party, job: self.job.manifest }
     }
 
     /// The write that erases what the job leaves here but its machine.

@@ -137,6 +137,20 @@ impl PaymentsAuthorityJob {
         self.over
     }
 
+    /// Returns whether the authority has released the counts of a model version.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_released_counts(&self) -> bool {
+        self.versions.values().any(|version| version.release.is_some())
+    }
+
+    /// Returns how many payments' scores the authority has released. A repeated query adds none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_queried(&self) -> u64 {
+        self.log.rows.len() as u64
+    }
+
     /// Handles a message of the network.
     ///
     /// # Errors
@@ -148,7 +162,7 @@ impl PaymentsAuthorityJob {
         message: &RelayedMessage,
     ) -> Result<(Self, Vec<PaymentsAuthorityOutput>), Bug> {
         let mut next = self.clone();
-        let outcome = match message {
+        let outcome = self.job.check_kind(message).and_then(|()| match message {
             _ if self.over => Err(Rejection::new(Code::WrongState, "the job is over")),
             // Kept unread: what it says is checked when it is named.
             RelayedMessage::Evidence(evidence) => {
@@ -163,7 +177,7 @@ impl PaymentsAuthorityJob {
                 Code::WrongState,
                 format!("an authority does not accept {other:?}"),
             )),
-        };
+        });
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
             Err(rejection) => {
@@ -613,7 +627,7 @@ impl PaymentsAuthorityJob {
         let version = self.versions.get(&table.version);
         let closed = version.and_then(|v| v.closed.as_ref()).map(|(_, v)| v.record.hash());
         let trained = version.is_some_and(|v| v.release.is_some() || v.closed.is_some());
-        if !trained || fields.version != table.version {
+        if !(trained || self.job.only_scores()) || fields.version != table.version {
             return Err(Rejection::new(Code::WrongState, "no such model version is trained"));
         }
         if self.job.strict != reached.is_some() {

@@ -141,7 +141,7 @@ impl BankJob {
         message: &RelayedMessage,
     ) -> Result<(Self, Vec<BankOutput>), Bug> {
         let mut next = self.clone();
-        let outcome = match message {
+        let outcome = self.job.check_kind(message).and_then(|()| match message {
             RelayedMessage::JoinPart(part) => next.join_part(part),
             RelayedMessage::JoinEnd(end) => next.join_end(cx, world, end),
             RelayedMessage::FlagAsk(ask) => next.flags(cx, world, ask),
@@ -150,7 +150,7 @@ impl BankJob {
             RelayedMessage::OpenAsk(ask) => next.open(cx, world, ask),
             RelayedMessage::Frozen(record) => next.frozen(record),
             other => Err(Rejection::new(Code::WrongState, format!("a bank takes no {other:?}"))),
-        };
+        });
         Ok(match outcome {
             Ok(outputs) => (next, outputs),
             Err(rejection) => {
@@ -160,6 +160,13 @@ impl BankJob {
                 (self, vec![Output::Log(audit_event), Output::Reject(rejection), answer])
             }
         })
+    }
+
+    /// Returns how many selections the bank has made. A repeated query adds none.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn count_selections(&self) -> u64 {
+        self.rows
     }
 
     /// The answer to a message whose step could not be stored, such as for a spent budget.

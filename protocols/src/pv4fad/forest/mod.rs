@@ -494,7 +494,7 @@ const fn counts_of(class: usize) -> u64 {
 }
 
 /// The score of each tree, leaf and class.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeafScores(Vec<[u64; CLASSES]>);
 
 impl LeafScores {

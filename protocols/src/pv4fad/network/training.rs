@@ -38,7 +38,16 @@ impl NetworkJob {
             && self.is_complete(world, Side::Beneficiary, beneficiary)
     }
 
-    /// Opens a model version: join lists for every bank.
+    /// Returns how many parts of encrypted flags have arrived, and how many there are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_flag_parts(&self, layout: &super::PaymentLayout) -> [u32; 2] {
+        let of_bank = |bank: &Name| Side::BOTH.map(|side| u32::from(layout.count(bank, side)));
+        let all = self.job.banks.iter().flat_map(|bank| of_bank(&bank.party)).sum();
+        [u32::try_from(self.flags.len()).unwrap_or(all), all]
+    }
+
+    /// Opens a model version: join lists for every bank. A scoring job begins as trained.
     ///
     /// # Errors
     /// [`Code::UnknownParty`] when the job names other keys of the network; [`Code::UnknownRound`].
@@ -59,7 +68,7 @@ impl NetworkJob {
         }
         let mut outputs = Vec::new();
         let mut announced = BTreeMap::new();
-        for bank in &job.banks {
+        for bank in job.banks.iter().filter(|_| !job.only_scores()) {
             let mut ends = [Vec::new(), Vec::new()];
             for (side, end) in Side::BOTH.into_iter().zip(&mut ends) {
                 for part in 0..world.layout.count(&bank.party, side) {
@@ -85,10 +94,11 @@ impl NetworkJob {
             announced.insert(bank.party.clone(), end.hash());
             outputs.push(to_bank(&bank.party, RelayedMessage::JoinEnd(end)));
         }
+        let phase = if job.only_scores() { VersionPhase::Trained } else { VersionPhase::Setup };
         let next = Self {
             job,
             version,
-            phase: VersionPhase::Setup,
+            phase,
             lost: BTreeSet::new(),
             joined: BTreeSet::new(),
             ends: announced,

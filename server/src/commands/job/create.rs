@@ -7,8 +7,8 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use futures_util::future::join_all;
 use quorate_client::api::{
-    AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobOutcome, JobStatus, ListedAuthority,
-    ServiceFeatures,
+    AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobOutcome, JobSpec, JobStatus,
+    ListedAuthority, ServiceFeatures,
 };
 use quorate_client::internal::{Job, JobDraft, Remark, Services, to_request};
 use quorate_client::learn::evaluate::wanted::GroupingRule;
@@ -17,10 +17,10 @@ use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
 use quorate_protocols::fedv::label_charge;
 use quorate_protocols::internal::BudgetLimit;
-use quorate_protocols::job::{AuthorityKey, Manifest};
+use quorate_protocols::job::{AuthorityKey, JobPackage, Manifest};
 use quorate_protocols::policy::Charge;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::WORKLOAD_TABLES;
+use quorate_protocols::workload::{WORKLOAD_TABLES, Workload};
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::service;
@@ -28,8 +28,10 @@ use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
 
 use super::from_schema::{self, JobFlags};
+use super::payments::PaymentsFlags;
 use super::training_flags::TrainingFlags;
 use super::{asked, budget, outcome_text, vertical};
+use crate::commands::job_ids::one_job;
 use crate::commands::remarks::{RemarkSink, print_remark};
 
 /// Patience with an authority, which this machine may not be allowed to reach.
@@ -44,8 +46,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 pub(super) struct CreateArgs {
     #[arg(
         help = file_help(),
-        required_unless_present_any = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict"],
-        conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict"],
+        required_unless_present_any = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict", "payments"],
+        conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict", "payments"],
         conflicts_with_all = ["model", "rounds", "validation_fraction", "max_rows"]
     )]
     file: Option<PathBuf>,
@@ -64,8 +66,8 @@ pub(super) struct CreateArgs {
     /// A job needs at least three parties, or two with --model boost and --lone-scores.
     #[arg(long, value_name = "PARTY.toml", num_args = 2.., conflicts_with_all = ["validation_fraction", "exact"])]
     vertical: Vec<PathBuf>,
-    /// Finished vertical training whose model scores the label holder's new rows. The same parties
-    /// take part, on the same stores. The job spends no privacy budget.
+    /// Finished vertical or payments training whose model scores new rows. The same parties take part,
+    /// on the same stores. The job spends no privacy budget.
     #[arg(long, value_name = "JOB", conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit"])]
     #[arg(conflicts_with_all = ["parties", "quorum", "scheme", "depth", "learning_rate", "l2", "subsample"])]
     predict: Option<String>,
@@ -135,6 +137,8 @@ pub(super) struct CreateArgs {
     #[arg(long, requires = "title")]
     if_missing: bool,
     #[command(flatten)]
+    forest: PaymentsFlags,
+    #[command(flatten)]
     settings: JobFlags,
     #[command(flatten)]
     keys: JobKeyArgs,
@@ -203,6 +207,8 @@ pub(in crate::commands) enum TrainingSchemas {
     Shared(PathBuf, u32),
     /// One file for each party of a vertical job.
     Vertical(Vec<PathBuf>),
+    /// The names of a payment network and its banks, whose columns are fixed.
+    Payments(Vec<Name>),
 }
 
 /// Creates the job of `quorate job create --train` or `--vertical`, and returns its id.
@@ -220,6 +226,7 @@ pub(in crate::commands) async fn create_training(
         TrainingSchemas::Vertical(files) => {
             (args.lone_scores, args.vertical) = (files.len() == 2, files)
         }
+        TrainingSchemas::Payments(parties) => args.forest.payments = parties,
     }
     args.settings.training = flags;
     Ok(create_job(client, &args, tell).await?.job)
@@ -239,15 +246,16 @@ async fn create_job(
         "--lone-scores requires --vertical with exactly two schema files; remove the flag, or in a job file set \
          model.boost.lone_scores"
     );
+    let trains =
+        args.train.is_some() || !args.vertical.is_empty() || !args.forest.payments.is_empty();
     ensure!(
         args.settings.training.epsilon.is_none()
-            || args.train.is_some()
+            || trains
             || args.from.is_some()
-            || !args.vertical.is_empty()
             || args.evaluate.len() == 1,
-        "--epsilon requires --train, --vertical, --from or a single --evaluate; in a job file, write the table [privacy]"
+        "--epsilon requires --train, --vertical, --payments, --from or a single --evaluate; in a job file, write the table [privacy]"
     );
-    if args.train.is_none() && args.vertical.is_empty() {
+    if !trains {
         args.settings.warn_of_training_flags(args.from.is_some());
     }
     let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
@@ -301,7 +309,10 @@ async fn create_job(
                 from_schema::audit(&args.audit, args.member.as_deref(), &args.settings)?
             }
             (None, []) => match &args.predict {
-                Some(job) => vertical::scoring(client, job, &args.settings, tell).await?,
+                Some(job) => draft_scoring(client, job, args, tell).await?,
+                None if !args.forest.payments.is_empty() => {
+                    args.forest.training(&args.settings, tell)?
+                }
                 None => {
                     let (files, holder) = (&args.vertical, args.label_holder.as_ref());
                     vertical::training(files, holder, args.lone_scores, &args.settings, tell)?
@@ -310,7 +321,8 @@ async fn create_job(
         }),
     };
     args.keys.apply(&mut draft);
-    args.settings.set_privacy(&mut draft, earlier.as_ref())?;
+    let epsilon = args.forest.find_default_epsilon(&args.settings);
+    args.settings.set_privacy(&mut draft, earlier.as_ref(), epsilon)?;
     args.settings.training.set_keys(&mut draft)?;
     // Without an answer the creation fails, because a guess could turn sealed trees into exact
     // ones.
@@ -331,6 +343,31 @@ async fn create_job(
     let created = post(client, job, earlier.as_ref(), is_current, tell).await?;
     exact_note.into_iter().for_each(|note| tell(remark(note)));
     Ok(created)
+}
+
+/// Returns the job that scores rows with the model of the finished job `id`.
+async fn draft_scoring(
+    client: &Service,
+    id: &str,
+    args: &CreateArgs,
+    tell: &mut RemarkSink<'_>,
+) -> anyhow::Result<JobSpec> {
+    let status = one_job(client.json::<Vec<JobStatus>>("/v1/jobs").await?, id)?;
+    match &status.outcome {
+        Some(JobOutcome::Done) => {}
+        Some(outcome) => bail!("job {id} {}; train again", outcome_text(outcome)),
+        None => bail!("job {id} has not finished; wait for it with `quorate job watch {id}`"),
+    }
+    let package: JobPackage = client.packed(&format!("/v1/jobs/{}/package", status.job)).await?;
+    let before = &package.manifest;
+    match &before.workload {
+        Workload::Payments(spec) => args.forest.scoring(before, spec, &args.settings),
+        _ if args.forest.key_holder.is_some() => {
+            bail!("job {id} has no payments; remove --key-holder")
+        }
+        Workload::Vertical(spec) => vertical::scoring(before, spec, &args.settings, tell),
+        _ => bail!("job {id} is not vertical, so `quorate predict` scores rows with its model"),
+    }
 }
 
 /// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if

@@ -76,8 +76,9 @@ impl JobFlags {
         &self,
         draft: &mut JobDraft,
         earlier: Option<&ModelFile>,
+        default: Option<f64>,
     ) -> anyhow::Result<()> {
-        let Some(epsilon) = self.training.epsilon else { return Ok(()) };
+        let Some(epsilon) = self.training.epsilon.or(default) else { return Ok(()) };
         ensure!(
             epsilon > 0.0 && epsilon.is_finite(),
             "--epsilon must be a positive number, such as 4"

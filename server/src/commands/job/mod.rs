@@ -5,6 +5,7 @@ mod budget;
 pub(super) mod create;
 pub(super) mod from_schema;
 pub(super) mod opened;
+pub(super) mod payments;
 pub(super) mod result;
 pub(super) mod training_flags;
 mod unlearn;

@@ -76,8 +76,8 @@ impl<'a> OpenedJob<'a> {
         }
         if manifest.is_payments() {
             bail!(
-                "a payments job has no result at the aggregator; the network keeps the counts and scores \
-                 (`quorate party --scores FILE.csv`)"
+                "a payments job has no result at the aggregator; the network writes the scores and the model \
+                 (`quorate party --scores FILE.csv --model FILE.json`)"
             );
         }
         ensure!(

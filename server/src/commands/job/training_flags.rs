@@ -45,12 +45,13 @@ pub(in crate::commands) struct TrainingFlags {
     #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u64).range(MIN_TABLE_ROWS..))]
     pub(in crate::commands) max_rows: Option<u64>,
     /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the
-    /// aggregator, the job's creator and every party.
+    /// aggregator, the job's creator and every party. A payments forest gets no noise.
     #[arg(long)]
     pub(in crate::commands) exact: bool,
     /// Privacy budget that a training or evaluation spends, such as 4. Boosted trees on two classes are then
     /// private: epsilon bounds what anybody learns about a row. They need thousands of cases. To other
-    /// models, the parties add the noise. In a vertical job, it hides each label, and the default is 4.
+    /// models, the parties add the noise. In a vertical job, it hides each label, and in a payments job
+    /// each account; there the default is 4.
     #[arg(long, value_name = "E")]
     pub(in crate::commands) epsilon: Option<f64>,
     /// Column of dates or times. Every party validates boosted trees on its newest rows instead of
@@ -127,6 +128,9 @@ impl TrainingFlags {
         set(&mut draft.scheme, &mut rest.scheme);
         if let Some(tree) = &mut draft.tree {
             set(&mut tree.depth, &mut rest.depth);
+        }
+        if let Some((spec, depth)) = draft.payments.as_mut().zip(rest.depth) {
+            (spec.depth, rest.depth) = (u16::try_from(depth).unwrap_or(u16::MAX), None);
         }
         if let Some(train) = &mut draft.train {
             let (ModelSpec::Logistic { l2 } | ModelSpec::Mlp { l2, .. } | ModelSpec::Svm { l2 }) =

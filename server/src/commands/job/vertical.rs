@@ -3,18 +3,16 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
-use quorate_client::api::{JobOutcome, JobSpec, JobStatus};
+use quorate_client::api::JobSpec;
 use quorate_client::internal::{
     Remark, VerticalMember, VerticalRequest, choose_quorum, plan_vertical,
 };
 use quorate_client::schema_file::PartySchema;
-use quorate_protocols::job::JobPackage;
+use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{LabelPrivacy, TargetKind, Workload};
-use quorate_runtime::service::Service;
+use quorate_protocols::workload::{LabelPrivacy, TargetKind, VerticalSpec, Workload};
 
 use super::from_schema::JobFlags;
-use crate::commands::job_ids::one_job;
 use crate::commands::remarks::RemarkSink;
 
 pub(in crate::commands) const NEEDS_CONSENT: &str = "a useful score often reveals a party's \
@@ -82,27 +80,18 @@ pub(super) fn training(
     Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, parties, workload) })
 }
 
-/// Returns a job that scores rows with the model of a finished training, on that job's terms.
+/// Returns a job that scores rows with the model of the finished job `before`, on that job's terms.
 ///
 /// # Errors
-/// If `id` names no such training.
-pub(super) async fn scoring(
-    client: &Service,
-    id: &str,
+/// If `--max-rows` does not fit.
+pub(super) fn scoring(
+    before: &Manifest,
+    spec: &VerticalSpec,
     settings: &JobFlags,
     tell: &mut RemarkSink<'_>,
 ) -> anyhow::Result<JobSpec> {
-    let status = one_job(client.json::<Vec<JobStatus>>("/v1/jobs").await?, id)?;
-    ensure!(
-        status.outcome == Some(JobOutcome::Done),
-        "job {id} has not finished; wait for it with `quorate job watch {id}`"
-    );
-    let package: JobPackage = client.packed(&format!("/v1/jobs/{}/package", status.job)).await?;
-    let before = package.manifest;
-    let Workload::Vertical(spec) = &before.workload else {
-        anyhow::bail!("job {id} is not vertical, so `quorate predict` scores rows with its model");
-    };
-    let workload = Workload::Vertical(spec.to_scoring(spec.find_training().unwrap_or(status.job)));
+    let training = spec.find_training().unwrap_or_else(|| before.hash().into());
+    let workload = Workload::Vertical(spec.to_scoring(training));
     let workload = settings.limit_rows(workload, before.max_parties, tell)?;
     let title = settings.title(&format!("with {}", before.title));
     Ok(JobSpec {

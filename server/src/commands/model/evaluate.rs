@@ -23,7 +23,7 @@ use serde_json::Value;
 
 use super::compare::check_new_is_better;
 use crate::commands::export_faults::require_review;
-use crate::commands::output_file::output_file;
+use crate::commands::output_file::{output_file, protect_inputs};
 use crate::commands::unusable::UnusableLimits;
 
 /// Measure a model on your own labelled rows, or compare it with another. The command sends nothing.
@@ -62,6 +62,8 @@ pub(in crate::commands) struct EvaluateArgs {
 }
 
 pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
+    let inputs = [&args.model, &args.rows].into_iter().chain(&args.against).chain(&args.schema);
+    protect_inputs(&[("--out", &args.out)], inputs)?;
     let model = ModelDocument::read(&args.model)?;
     let workload = match &args.against {
         Some(old) => compared(&ModelFile::read(old)?, &model),

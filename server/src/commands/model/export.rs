@@ -12,7 +12,7 @@ use quorate_client::result_file::replace_file;
 use quorate_service::say;
 use serde_json::json;
 
-use crate::commands::output_file::output_file;
+use crate::commands::output_file::{output_file, protect_inputs};
 
 /// Export a model to XGBoost, ONNX, PMML or SQL.
 #[derive(Debug, Args)]
@@ -35,6 +35,7 @@ pub(in crate::commands) struct ExportArgs {
 }
 
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
+    protect_inputs(&[("--out", &args.out)], [&args.model])?;
     let model = ModelFile::read(&args.model)?;
     let covers = match args.format {
         ExportFormat::Xgboost if !args.no_covers => OwnCovers::read_beside(&args.model, &model)?,

@@ -4,6 +4,7 @@ mod adapt;
 pub(super) mod compare;
 mod evaluate;
 mod export;
+mod retire;
 
 use clap::Subcommand;
 
@@ -13,6 +14,7 @@ pub(super) enum ModelCommand {
     Export(export::ExportArgs),
     Evaluate(Box<evaluate::EvaluateArgs>),
     Compare(Box<compare::CompareArgs>),
+    Retire(Box<retire::RetireArgs>),
 }
 
 /// Runs the command.
@@ -25,5 +27,6 @@ pub(super) async fn run(command: &ModelCommand) -> anyhow::Result<()> {
         ModelCommand::Export(args) => export::run(args),
         ModelCommand::Evaluate(args) => evaluate::run(args),
         ModelCommand::Compare(args) => compare::run(args).await,
+        ModelCommand::Retire(args) => retire::run(args).await,
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::bail;
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
-use quorate_client::internal::{WorseModel, check_columns, list_table_files};
+use quorate_client::internal::{JobInput, WorseModel, check_columns, list_table_files};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
@@ -154,7 +154,7 @@ impl Search<'_> {
     }
 
     /// Waits for the oldest job that this party can help to run.
-    async fn next(&mut self) -> anyhow::Result<(JobStatus, PartyData)> {
+    async fn next(&mut self) -> anyhow::Result<(JobStatus, JobInput)> {
         let joined = self.party.joined().await?;
         let mut looks = 0;
         loop {
@@ -331,14 +331,14 @@ impl Search<'_> {
 
     /// The party's file as a job wants it. The job is joined, unless another job has summed the file's vectors before: then
     /// nobody else hears of it.
-    async fn bring(&self, job: Hex32, manifest: &Manifest) -> anyhow::Result<PartyData> {
+    async fn bring(&self, job: Hex32, manifest: &Manifest) -> anyhow::Result<JobInput> {
         let source = self.args.source()?;
         let sums = manifest.workload.purpose(0) == Some(Purpose::Sum);
         if reads_first(manifest) || sums && !manifest.hides_records() {
             self.check(source.clone(), manifest, sums).await?;
         }
         self.consent.begin(job)?;
-        self.party.bring(job.into(), source).await
+        self.party.bring_input(job.into(), source).await
     }
 
     async fn check(

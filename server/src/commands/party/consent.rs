@@ -14,8 +14,10 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use quorate_client::api::{Hex32, JobStatus, WorkloadKind};
 use quorate_client::party::DEFAULT_DATA_SET;
+use quorate_protocols::internal::PaymentsKind;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
+use quorate_protocols::workload::Workload;
 use quorate_runtime::clock::now_ms;
 use quorate_service::say;
 use serde::{Deserialize, Serialize};
@@ -37,7 +39,7 @@ const MONTH_MS: u64 = 30 * 24 * 3_600_000;
 pub(super) struct Allowed {
     /// Kind of job that --auto-join may join without approval: audit, average, bayes, boost, evaluate, payments, stats,
     /// sum, train, tree, tune or vertical. Can be repeated. A job outside any --allow-* limit waits for `quorate party
-    /// approve`.
+    /// approve`, and so does the training of a payments forest that is kept.
     #[arg(long, value_name = "KIND", value_parser = kind)]
     allow_job: Vec<WorkloadKind>,
     /// Column that a job may use without approval under --auto-join. Can be repeated. A job that does not name its
@@ -72,6 +74,14 @@ impl Allowed {
         let mut why = Vec::new();
         if !self.allow_job.is_empty() && !self.allow_job.contains(&kind) {
             why.push(format!("jobs of the kind {}", screen::kind(kind)));
+        }
+        // Owners have allowed `payments` for forests that end with their job.
+        if let Workload::Payments(spec) = &manifest.workload
+            && spec.kind() == PaymentsKind::Training
+            && !self.allow_job.is_empty()
+        {
+            let most = spec.queries.per_account;
+            why.push(format!("a forest that later jobs query, {most} times for each account"));
         }
         let known =
             |name: &&str| self.allow_column.iter().any(|own| own.eq_ignore_ascii_case(name));
@@ -441,6 +451,25 @@ mod tests {
         let spec = StatsSpec { schema, by: Vec::new(), max_rows: 9 };
         let workload = Workload::Stats(spec);
         Manifest::plain(name("t"), VerifyKey([0; 32]), Vec::new(), 1, workload)
+    }
+
+    #[test]
+    fn allowing_payments_covers_a_kept_forests_queries_but_not_its_training() {
+        let request = quorate_client::internal::PaymentsRequest::default();
+        let training = quorate_client::internal::plan_payments(name("n"), vec![name("p")], request);
+        let allowed = Allowed { allow_job: vec![WorkloadKind::Payments], ..Allowed::default() };
+        let outside = |spec| {
+            allowed.outside(
+                &Manifest { workload: Workload::Payments(spec), ..job() },
+                &name("p"),
+                0,
+            )
+        };
+        assert_eq!(outside(training.to_scoring(job().hash().into())), [""; 0]);
+        assert_eq!(
+            outside(training),
+            ["a forest that later jobs query, 1000 times for each account"]
+        );
     }
 
     #[test]

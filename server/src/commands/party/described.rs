@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use quorate_client::api::RENAMED_KEYS;
 use quorate_client::learn::identifiers::IdentifierKind;
+use quorate_protocols::internal::PaymentsKind;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     Column, ColumnKind, ColumnPart, ColumnRole, ColumnScaling, Missing, Quantity, TargetKind,
@@ -214,6 +215,11 @@ fn form(text: &str) -> [usize; 5] {
 
 /// Returns the settings of a job's table but its columns, by the names that a job file has for them.
 pub(super) fn settings(workload: &Workload) -> String {
+    if let Workload::Payments(spec) = workload
+        && let PaymentsKind::Scoring(forest) = spec.kind()
+    {
+        return format!("those of the training {forest}");
+    }
     let mut found = Vec::new();
     if let Ok(Value::Object(table)) = serde_json::to_value(workload.without_scaling()) {
         table.iter().for_each(|(_, table)| collect("", table, &mut found));

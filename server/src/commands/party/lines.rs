@@ -9,6 +9,7 @@ use quorate_client::learn::compare::{JointAndOwn, ModelQuality};
 use quorate_client::party::PartyEvent;
 use quorate_protocols::wire::Name;
 
+use super::throttle::describe_work;
 use crate::commands::job::outcome_text;
 use crate::commands::job_ids::short;
 
@@ -99,6 +100,9 @@ fn line(event: &PartyEvent) -> String {
                 "warning: the clock of {peer} differs from this machine's by {seconds} s; check both clocks"
             )
         }
+        PartyEvent::Joined { job, title, rounds: 0, .. } => {
+            format!("job {job} ({title:?}): joined")
+        }
         PartyEvent::Joined { job, title, round, rounds } => {
             format!("job {job} ({title:?}): round {round} of {rounds} is next")
         }
@@ -146,11 +150,13 @@ fn line(event: &PartyEvent) -> String {
                 if few { "warning: only " } else { "" }
             )
         }
-        PartyEvent::Handled { message, ms } => format!("{message} handled in {ms} ms"),
-        PartyEvent::Phase { phase, lost } if lost.is_empty() => format!("model version {phase}"),
+        PartyEvent::Handled { message, .. } => {
+            describe_work(message).unwrap_or_default().to_owned()
+        }
+        PartyEvent::Phase { phase, lost } if lost.is_empty() => describe_phase(phase).to_owned(),
         PartyEvent::Phase { phase, lost } => {
             let lost: Vec<&str> = lost.iter().map(Name::as_str).collect();
-            format!("model version {phase}, without {}", lost.join(", "))
+            format!("{}, without {}", describe_phase(phase), lost.join(", "))
         }
         PartyEvent::Scored { query, rows, ms } => {
             format!("query {query}: {rows} payments scored in {ms} ms")
@@ -192,6 +198,20 @@ fn line(event: &PartyEvent) -> String {
             format!("{model} keeps its model; the result of this job is in {result}")
         }
         other => format!("{other:?}"),
+    }
+}
+
+/// Returns what the network of a payments job does in a phase.
+pub(in crate::commands) fn describe_phase(phase: &str) -> &str {
+    match phase {
+        "joined" => "collecting the banks' encrypted flags",
+        "flagged" => "the authority checks the encrypted counts",
+        "summed" => "collecting the banks' shares of the noise",
+        "frozen" => "decrypting the counts",
+        "trained" => "the forest is trained",
+        "serving" => "scoring payments",
+        "failed" => "the training has failed",
+        other => other,
     }
 }
 

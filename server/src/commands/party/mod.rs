@@ -9,7 +9,7 @@ mod decide;
 mod described;
 mod exposed;
 mod health;
-mod lines;
+pub(super) mod lines;
 mod members;
 pub(super) mod month;
 mod month_folder;
@@ -26,15 +26,15 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    Decision, JobEnd, LinearEnd, OwnerRules, PartySettings, Remark, RemarkKind, RowBlocks,
-    SavedModel, TableFault, TableFinding, WorseModel, decline_job, find_export_faults,
-    find_table_fault, inspect_table, list_findings, read_table, run_to_end, save_model,
-    write_beside,
+    Decision, ForestEnd, JobEnd, JobInput, LinearEnd, OwnerRules, PartySettings, PaymentScore,
+    Remark, RemarkKind, RowBlocks, SavedModel, TableFault, TableFinding, WorseModel, decline_job,
+    find_export_faults, find_table_fault, inspect_table, list_findings, read_table, run_to_end,
+    save_model, write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyError,
-    PartyEvent,
+    PartyEvent, PaymentsPart,
 };
 use quorate_client::ports::compute;
 use quorate_client::result_file::{replace_file, write_result};
@@ -60,9 +60,9 @@ use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
 use super::job::vertical::NEEDS_CONSENT;
-use super::output_file::output_file;
+use super::output_file::{output_file, protect_inputs};
 use crate::commands::export_faults::{find_empty_columns, require_review};
-use crate::commands::job_ids::{id_in, one_job, short};
+use crate::commands::job_ids::{beginning_of_id, one_job, short};
 
 /// What to do with a table that repeats the rows of another data set.
 const OLD_ROWS_REMEDY: &str = "Otherwise, export only the new rows. A trailing window needs a data set such as \
@@ -316,8 +316,8 @@ struct Participation {
     #[arg(long, value_name = "PORT")]
     health_port: Option<u16>,
     /// Output file for scores. The label holder of a vertical job writes the scores of its
-    /// unlabelled rows. The network of a payments job writes the scores of the payments that it
-    /// queried.
+    /// unlabelled rows. The network of a payments job writes a score or a reason for each payment
+    /// that does not train.
     #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
     scores: Option<PathBuf>,
     /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted
@@ -328,12 +328,12 @@ struct Participation {
     /// card`. A new model replaces it, unless it is unfinished or clearly worse on your rows. Such
     /// models, and other results such as evaluations, go to a separate file in the same folder.
     /// With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A
-    /// vertical job writes only this party's weights or trees, which cannot score rows. An
+    /// vertical job writes only this party's weights or trees, which cannot score rows. In a
+    /// payments job, only the network gets a model. An
     /// averaging job writes the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json", value_parser = output_file())]
     model: Option<PathBuf>,
-    /// Maximum number of payments from after the training period that the network of a payments job
-    /// scores. The default is all.
+    /// Maximum number of payments that the network of a payments job scores. The default is all.
     #[arg(long, value_name = "N")]
     score_rows: Option<usize>,
     /// Progress as one JSON object per line.
@@ -421,6 +421,13 @@ pub(super) async fn run(mut args: PartyArgs) -> anyhow::Result<()> {
         None => {}
     }
     let part = args.into_participation()?;
+    let outputs = [
+        ("--scores", &part.scores),
+        ("--reasons", &part.reasons),
+        ("--model", &part.model),
+        ("--insecure-replay", &part.insecure_replay),
+    ];
+    protect_inputs(&outputs, [&part.data].into_iter().chain(&part.schema))?;
     let is_service = part.keep_running;
     let (status, error) = tokio::select! {
         done = take_part(part) => match done {
@@ -489,8 +496,10 @@ async fn take_part(mut args: Participation) -> anyhow::Result<()> {
         decline_job(&party, job).await;
         bail!(fault.text);
     }
-    let data =
-        party.bring(job.into(), args.source()?).await.map_err(|error| explain_late(error, job))?;
+    let data = party
+        .bring_input(job.into(), args.source()?)
+        .await
+        .map_err(|error| explain_late(error, job))?;
     match work(&party, job, data, &args).await.map_err(|error| explain_late(error, job))? {
         JobOutcome::Done => Ok(()),
         outcome => Err(PartyError::Ended(outcome).into()),
@@ -589,7 +598,7 @@ fn explain_late(error: anyhow::Error, job: Hex32) -> anyhow::Error {
 async fn work(
     party: &Party,
     job: Hex32,
-    data: PartyData,
+    data: JobInput,
     args: &Participation,
 ) -> anyhow::Result<JobOutcome> {
     let under_way = UnderWay::new(&args.store, job)?;
@@ -606,10 +615,19 @@ async fn work(
 async fn until_end(
     party: &Party,
     job: Hex32,
-    data: PartyData,
+    data: JobInput,
     args: &Participation,
 ) -> anyhow::Result<JobOutcome> {
-    if let PartyData::Rounds(trainer) = &data {
+    if let (JobInput::Data(PartyData::Payments(part)), Some(_)) = (&data, &args.model) {
+        let why = match part {
+            PaymentsPart::Bank(_) => "only the network gets a model",
+            PaymentsPart::Network(_) => {
+                "only a job from `quorate job create --payments` keeps its model"
+            }
+        };
+        tell(MessageLevel::Warning, format_args!("--model has no effect, because {why}"));
+    }
+    if let JobInput::Data(PartyData::Rounds(trainer)) = &data {
         // The released events lack the kinds, by which `quorate train` groups its warnings.
         for finding in list_findings(trainer) {
             if let TableFinding::Remark(remark) = finding {
@@ -640,6 +658,20 @@ async fn until_end(
                     write(file, &serde_json::to_string(replay)?)?;
                 }
                 erase_rows(party, job, &finished.outcome, !network.scores.is_empty(), args).await?;
+            }
+        }
+        JobEnd::Forest(ForestEnd { outcome, model, lines, .. }) => {
+            if let Some(file) = &args.scores {
+                write(file, PaymentScore::to_csv(&lines, "score")?)?;
+            }
+            if let Some((file, model)) = args.model.as_ref().zip(model) {
+                keep_result(party, job, &outcome, file, model.to_json().to_string().as_bytes())?;
+            }
+            let has_scores = lines.iter().any(|line| line.score.is_some());
+            erase_rows(party, job, &outcome, has_scores, args).await?;
+            let only_scores = party.workload(job.into()).await?.max_rows() == 0;
+            if only_scores && !has_scores && outcome == Outcome::Done {
+                bail!("the job is done, but no payment has a score; read the warning above");
             }
         }
         JobEnd::Trees(finished, spec, table) => {
@@ -711,16 +743,6 @@ async fn services(place: ServiceFlags<'_>, how: &StoreOptions) -> anyhow::Result
         config.authorities = authorities.to_vec();
     }
     Ok(config)
-}
-
-fn beginning_of_id(text: &str) -> Result<String, String> {
-    let Ok(text) = id_in(text);
-    let digits = text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
-    if digits && (1..=64).contains(&text.len()) {
-        return Ok(text);
-    }
-    Err("expected a job id of 64 lower-case hex digits, or a prefix of one; see `quorate job list`"
-        .to_owned())
 }
 
 /// Writes down the model of a job of rounds, or its last mean. Sealed trees get the covers of

@@ -275,7 +275,7 @@ async fn refuse_old_rows(
 
 async fn join(party: &Party, job: Hex32, settings: &Participation) -> anyhow::Result<()> {
     consent::takes_one(&settings.store, job)?;
-    let data = party.bring(job.into(), settings.source()?).await?;
+    let data = party.bring_input(job.into(), settings.source()?).await?;
     match work(party, job, data, settings).await? {
         JobOutcome::Done => Ok(()),
         outcome => Err(PartyError::Ended(outcome).into()),

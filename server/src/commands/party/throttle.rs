@@ -1,6 +1,6 @@
 //! Limits the progress lines of a long job to one report every few seconds. `--json` prints every event.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use quorate_client::party::PartyEvent;
@@ -24,12 +24,26 @@ pub(super) fn select_events(job: &str, event: &PartyEvent) -> Vec<PartyEvent> {
     selected
 }
 
+/// Returns what a bank does with a kind of message in a payments job, if that is news.
+pub(super) fn describe_work(message: &str) -> Option<&'static str> {
+    Some(match message {
+        "JoinEnd" => "received the list of this bank's accounts in the training's payments",
+        "FlagAsk" => "encrypting the flags of these accounts",
+        "NoiseAsk" => "added this bank's share of the noise",
+        "QueryAsk" => "answering the network's queries",
+        "OpenAsk" => "helping to decrypt what the authority has released",
+        _ => return None,
+    })
+}
+
 /// The progress of one job that is not printed yet.
 #[derive(Default)]
 struct ProgressThrottle {
     printed_ms: u64,
     result: Option<PartyEvent>,
     evaluation: Option<PartyEvent>,
+    /// The kinds of work in a payments job that are printed already.
+    work: BTreeSet<&'static str>,
 }
 
 impl ProgressThrottle {
@@ -39,7 +53,12 @@ impl ProgressThrottle {
             | PartyEvent::Trained { round: 1.., .. }
             | PartyEvent::Sealed { round: 1.., .. }
             | PartyEvent::Receipt { round: 1.., .. }
-            | PartyEvent::Shared { round: 1.., .. } => Vec::new(),
+            | PartyEvent::Shared { round: 1.., .. }
+            | PartyEvent::Scored { .. } => Vec::new(),
+            PartyEvent::Handled { message, .. } => {
+                let is_new = describe_work(message).is_some_and(|work| self.work.insert(work));
+                Vec::from_iter(is_new.then(|| event.clone()))
+            }
             PartyEvent::Result { round, included, .. } => {
                 self.result = Some(event.clone());
                 let is_due = now_ms.abs_diff(self.printed_ms) >= INTERVAL_MS;

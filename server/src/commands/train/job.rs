@@ -26,6 +26,7 @@ use super::workspace::Workspace;
 use crate::commands::job::create::{TrainingSchemas, create_training};
 use crate::commands::job::outcome_text;
 use crate::commands::job::training_flags::TrainingFlags;
+use crate::commands::party::lines::describe_phase;
 use crate::commands::remarks::RemarkSink;
 
 /// Time between looks at the job and its processes.
@@ -56,6 +57,14 @@ enum BankEvent {
     RowsCompared { common: u32, unmatched: u32 },
     Compared(JointAndOwn),
     ComparedErrors(JointAndOwnErrors),
+}
+
+/// The lines of a payment network's log that show its progress.
+#[derive(Deserialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+enum NetworkEvent {
+    Phase { phase: String },
+    Progress { detail: String },
 }
 
 impl LocalJob {
@@ -116,6 +125,7 @@ impl LocalJob {
         let style = ProgressStyle::with_template("{bar:30} {pos}/{len} rounds  {elapsed}  {msg}")?;
         let bar = ProgressBar::new(0).with_style(style);
         let (mut pace, mut failures) = (Pace::default(), vec![None; banks.len()]);
+        let (is_payments, mut shown) = (self.followed.manifest().is_payments(), 0);
         loop {
             for (process, failure) in self.fleet.banks.iter_mut().zip(&mut failures) {
                 if let Some(status) = process.ended()?.filter(|status| !status.success()) {
@@ -132,6 +142,17 @@ impl LocalJob {
             report_failure(banks, &failures, &status)?;
             if self.fleet.banks.iter().all(|process| process.pid().is_none()) {
                 return Ok(());
+            }
+            if is_payments {
+                for event in decode_lines(&self.fleet.banks[0].log()).skip(shown) {
+                    match event {
+                        NetworkEvent::Phase { phase } => tell_plain(describe_phase(&phase)),
+                        NetworkEvent::Progress { detail } => tell_plain(format_args!("  {detail}")),
+                    }
+                    shown += 1;
+                }
+                tokio::time::sleep(5 * LOOK_EVERY).await;
+                continue;
             }
             bar.set_length(status.rounds.into());
             bar.set_position(status.opened.into());

@@ -4,6 +4,7 @@ mod banks;
 mod flags;
 mod gains;
 mod job;
+mod payments;
 mod remarks;
 mod vertical;
 mod workspace;
@@ -68,19 +69,24 @@ pub(super) struct TrainArgs {
     #[arg(required = true, value_name = "TABLE")]
     files: Vec<PathBuf>,
     /// Column to predict.
-    #[arg(long, value_name = "COLUMN", required_unless_present = "schema")]
+    #[arg(long, value_name = "COLUMN", required_unless_present_any = ["schema", "payments"])]
     target: Option<String>,
     /// Column that identifies a person, if the tables hold different columns of the same people.
     /// The table with the target is the label holder's. Can be repeated.
     #[arg(long = "identifier", value_name = "COLUMN", conflicts_with_all = ["weight", "customer", "exact"])]
     identifiers: Vec<String>,
+    /// Training of a fraud forest (PV4FAD). The first table holds a network's payments, and each other one the
+    /// accounts of the bank that it is named after. A schema file only maps names and values.
+    #[arg(long, conflicts_with_all = ["target", "identifiers", "positive", "weight", "customer"])]
+    #[arg(conflicts_with_all = ["categorical", "numeric", "ignore", "keep"])]
+    payments: bool,
     /// Schema file to use instead of inferring one. Give it once, or once for each table in their
     /// order.
     #[arg(long, value_name = "FILE.toml")]
     #[arg(conflicts_with_all = ["positive", "weight", "customer", "categorical", "numeric", "ignore", "keep"])]
     schema: Vec<PathBuf>,
-    /// Output file for the model. Unless it is vertical, the report goes to FILE.html, and the counts
-    /// for reasons to FILE.covers.json.
+    /// Output file for the model. If the tables have the same columns, the report goes to FILE.html,
+    /// and the counts for reasons to FILE.covers.json.
     #[arg(long, value_name = "FILE.json", default_value = "model.json", value_parser = output_file())]
     out: PathBuf,
     /// Output as JSON.
@@ -193,6 +199,7 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     args.check_paths()?;
     ensure!(
         args.files.len() != 2
+            || args.payments
             || !args.identifiers.is_empty()
             || args.training.has_threshold_key()
             || args.training.epsilon.is_some()
@@ -211,7 +218,7 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         summary = train(&args, &workspace) => summary?,
     };
     drop(workspace);
-    let report = args.identifiers.is_empty().then(|| args.locate_report());
+    let report = (args.identifiers.is_empty() && !args.payments).then(|| args.locate_report());
     if args.json {
         let bank = |(bank, gain): (&Bank, _)| json!({ "name": bank.name, "table": bank.label, "comparison": gain });
         let mut banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
@@ -266,6 +273,9 @@ fn warn(remark: Remark) {
 }
 
 async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<TrainingSummary> {
+    if args.payments {
+        return Box::pin(payments::train(args, workspace)).await;
+    }
     if !args.identifiers.is_empty() {
         return Box::pin(vertical::train(args, workspace)).await;
     }

@@ -14,6 +14,7 @@
 //! ```
 //!
 //! `format-6-linear-parts` has two parties' stores and model files after a vertical logistic training.
+//! `format-6-kept-forest` has all stores after a payments training and one scoring job.
 //! The modules `history` and `external` have the records that such a fleet does not write.
 
 mod external;
@@ -32,11 +33,11 @@ use serde_json::Value;
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 
-fn fixture(format: impl Display) -> String {
+pub(super) fn fixture(format: impl Display) -> String {
     format!("{FIXTURES}/format-{format}.tar.gz")
 }
 
-fn tar(arguments: &[&str], folder: &Path) -> Result<()> {
+pub(super) fn tar(arguments: &[&str], folder: &Path) -> Result<()> {
     let status = Command::new("tar").args(arguments).current_dir(folder).status()?;
     ensure!(status.success(), "tar {arguments:?}: {status}");
     Ok(())

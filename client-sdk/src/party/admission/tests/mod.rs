@@ -5,9 +5,10 @@ mod limit;
 use std::sync::Arc;
 
 use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::workload::ColumnKind;
+use quorate_protocols::workload::{ColumnKind, Workload};
 
 use super::rules::{RULES, Rule, StoredFacts, apply};
 use super::table::reject_table_as_vectors;
@@ -71,7 +72,14 @@ fn decide(level: Level) -> OwnerRules {
 
 fn describe_new(owner: &OwnerRules) -> StoredFacts {
     let (party, minima) = (name("bureau"), owner.to_policy());
-    StoredFacts { party, minima, is_new: true, has_unknown_start: false, beyond_limit: None }
+    StoredFacts {
+        party,
+        minima,
+        is_new: true,
+        has_unknown_start: false,
+        beyond_limit: None,
+        forest: None,
+    }
 }
 
 fn find_objection(owner: &OwnerRules, job: &Manifest) -> String {
@@ -94,6 +102,16 @@ fn each_rule_is_alone_in_rejecting_some_job() {
     let mails = ("mail", ColumnKind::Category { levels: texts(&["anna@example.com"]) });
     let named = Manifest { workload: counts([mails], "fraud", 1000), ..make_job(AMOUNTS) };
     let pair = format!("title = 't'\nmax_parties = 2\nquorum = 2\n{AMOUNTS}");
+    let score = |key_holder: Option<&str>| {
+        let mut job =
+            read_job(&read_example("payments.toml").replace("\"network\"", "\"bureau\"")).unwrap();
+        let Workload::Payments(spec) = &mut job.workload else { panic!("no payments job") };
+        *spec = spec.clone().keep_forest().to_scoring(Hash([1; 32]).into());
+        key_holder
+            .into_iter()
+            .for_each(|party| *spec = spec.clone().add_key_holder(name(party), 1));
+        job
+    };
     let cases = [
         ("O1", lax(), read_job(&vertical.replace("bureau", "broker")).unwrap()),
         ("O2", require_sealing(), exact),
@@ -109,11 +127,14 @@ fn each_rule_is_alone_in_rejecting_some_job() {
         ("O12", lax(), read_job(&lone).unwrap()),
         ("O13", lax(), trees("")),
         ("O14", lax(), read_job(&pair).unwrap()),
+        ("O15", lax(), score(Some("holder"))),
+        ("O16", lax(), score(None)),
     ];
     assert!(RULES.iter().map(|rule| rule.name).eq(cases.iter().map(|case| case.0)));
     for (rule, owner, job) in cases {
         let stored = StoredFacts {
             has_unknown_start: rule == "O11",
+            forest: (rule == "O16").then_some(None),
             beyond_limit: (rule == "O13").then(|| Rejection::new(Code::BudgetSpent, "")),
             ..describe_new(&owner)
         };

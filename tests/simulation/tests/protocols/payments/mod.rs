@@ -1,5 +1,6 @@
 //! A whole job, and every fault: which code, who is blamed, that nothing is opened.
 
+mod kept;
 mod reference;
 mod strict;
 

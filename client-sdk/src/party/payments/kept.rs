@@ -1,0 +1,226 @@
+//! The network in the jobs of a kept forest: it trains and stores the model, or loads it, and gives every new payment a line.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use quorate_crypto::merkle::Hash;
+use quorate_models::internal::{
+    ForestTraining, PaymentFile, PaymentScore, PaymentsModel, compare_scores, count_unscored,
+    find_count_sigma,
+};
+use quorate_protocols::internal::ForestLedger;
+use quorate_protocols::job::{Manifest, Outcome};
+use quorate_protocols::pv4fad::PaymentsJob;
+use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::wire::{decode_own, encode};
+use quorate_protocols::workload::PaymentsJobSpec;
+use quorate_runtime::internal::FOREST_DATA;
+use serde::{Deserialize, Serialize};
+
+use super::super::job::JoinedJob;
+use super::super::{PartyError, PartyEvent};
+use super::limits::{find_excess, name_accounts, warn_of_excess};
+use super::network::NetworkRun;
+use super::plan::{PlannedQuery, QueryRows, TrainingRows, draw_seeds, group_queries, tabulate};
+use super::{NetworkFinished, PreparedJobKey, locate_run, off_thread};
+use crate::store::{Batch, Store, StoreError};
+
+/// What a job of a kept forest has left at the network.
+#[allow(missing_debug_implementations, reason = "rows are a party's own")]
+pub struct ForestEnd {
+    /// How the job ended.
+    pub outcome: Outcome,
+    /// The model, unless the job ended before its training.
+    pub model: Option<Arc<PaymentsModel>>,
+    /// One for each payment that does not train.
+    pub lines: Vec<PaymentScore>,
+    /// The scores by position in `lines`.
+    pub(super) network: NetworkFinished,
+}
+
+/// Which payments a job queries. It is fixed at the start, because the job's own queries change the ledger.
+#[derive(Serialize, Deserialize)]
+pub(super) struct RunPlan {
+    file: Hash,
+    /// For each new payment that can be read, why it is not queried.
+    left_out: Vec<(usize, String)>,
+}
+
+impl RunPlan {
+    /// Plans a job, and returns the warnings about its limits.
+    async fn make(
+        store: &Store,
+        job: &Manifest,
+        spec: &PaymentsJobSpec,
+        file: &PaymentFile,
+    ) -> Result<(Self, Vec<String>), PartyError> {
+        let model = if spec.only_scores() { load_model(store, job).await? } else { None };
+        // A file that also has the training's days would spend the limits on those.
+        let (old, asked): (Vec<_>, Vec<_>) = file.list_readable().partition(|(place, payment)| {
+            file.new[*place].label.is_some() && model.as_ref().is_some_and(|m| m.covers(payment))
+        });
+        let payments = Vec::from_iter(asked.iter().map(|(_, payment)| *payment));
+        let excess = find_excess(store, job, spec.queries, &payments).await?;
+        let warnings = warn_of_excess(spec, file, &excess);
+        let why = "the payment has a label and is not newer than the training";
+        let old = old.into_iter().map(|(place, _)| (place, why.to_owned()));
+        let excess = asked.iter().zip(excess).filter_map(|((place, _), why)| Some((*place, why?)));
+        Ok((Self { file: file.digest(), left_out: old.chain(excess).collect() }, warnings))
+    }
+
+    /// Returns the plan of a job that has begun, and fails if that is for another file.
+    async fn find(
+        store: &Store,
+        job: &Manifest,
+        file: &PaymentFile,
+    ) -> Result<Option<Self>, PartyError> {
+        let stored = store.get_record(FOREST_DATA, &locate_run(job, "plan")).await?;
+        let Some(stored) = stored else { return Ok(None) };
+        let plan: Self = decode_own(&stored).map_err(|_| StoreError::BadNumber)?;
+        if plan.file == file.digest() {
+            return Ok(Some(plan));
+        }
+        let why =
+            "this job began with other payments; run it with that file, or create another job";
+        Err(PartyError::Config(why.to_owned()))
+    }
+
+    /// Returns a line for each new payment, with a note unless the job queries it.
+    pub(super) async fn begin(
+        store: &Store,
+        job: &Manifest,
+        spec: &PaymentsJobSpec,
+        file: &PaymentFile,
+    ) -> Result<Vec<PaymentScore>, PartyError> {
+        let plan = match Self::find(store, job, file).await? {
+            Some(plan) => plan,
+            None => {
+                let (plan, _) = Self::make(store, job, spec, file).await?;
+                let key = locate_run(job, "plan");
+                store.commit(Batch::new().put_record(FOREST_DATA, &key, encode(&plan))).await?;
+                plan
+            }
+        };
+        let mut lines = file.list_lines();
+        for (place, why) in plan.left_out {
+            lines.get_mut(place).into_iter().for_each(|line| line.note.clone_from(&why));
+        }
+        Ok(lines)
+    }
+}
+
+/// Returns what the network should know before it joins a job with a `file`.
+pub(in crate::party) async fn foretell(
+    store: &Store,
+    job: &Manifest,
+    spec: &PaymentsJobSpec,
+    file: &PaymentFile,
+) -> Result<Vec<String>, PartyError> {
+    if file.training.len() as u64 > job.workload.max_rows() {
+        return Err(PartyError::Config(format!(
+            "{} payments have a label, but the job trains on at most {}; remove the oldest, or create a job with \
+             a higher --max-rows",
+            file.training.len(),
+            job.workload.max_rows()
+        )));
+    }
+    match RunPlan::find(store, job, file).await? {
+        Some(_) => Ok(Vec::new()),
+        None => Ok(RunPlan::make(store, job, spec, file).await?.1),
+    }
+}
+
+fn locate_model(job: &Manifest) -> String {
+    ForestLedger::identify(job).map(|forest| format!("{forest}/model")).unwrap_or_default()
+}
+
+async fn load_model(store: &Store, job: &Manifest) -> Result<Option<PaymentsModel>, StoreError> {
+    let stored = store.get_record(FOREST_DATA, &locate_model(job)).await?;
+    stored.map(|bytes| decode_own(&bytes).map_err(|_| StoreError::BadNumber)).transpose()
+}
+
+pub(super) async fn require_model(
+    store: &Store,
+    job: &Manifest,
+) -> Result<PaymentsModel, PartyError> {
+    let why = "the training of this forest has not finished here; train again";
+    Ok(load_model(store, job).await?.ok_or_else(|| Rejection::new(Code::PartyLeft, why))?)
+}
+
+pub(super) fn unfit(error: impl std::fmt::Display) -> PartyError {
+    PartyError::Config(error.to_string())
+}
+
+/// Trains if the job does, and scores until it ends.
+pub(super) async fn run(
+    run: &JoinedJob<'_>,
+    spec: &PaymentsJobSpec,
+    job: PaymentsJob,
+    keys: Arc<PreparedJobKey>,
+    file: PaymentFile,
+) -> Result<ForestEnd, PartyError> {
+    let (store, manifest, file) = (&run.party.store, &*run.manifest, Arc::new(file));
+    let mut lines = RunPlan::begin(store, manifest, spec, &file).await?;
+    let asked = file.list_readable().filter(|(place, _)| lines[*place].note.is_empty());
+    let queries = group_queries(&job, asked)?;
+    let (identity, of, all) =
+        (Arc::clone(&run.party.keys.identity), job.clone(), Arc::clone(&file));
+    let trains = !spec.only_scores();
+    let prepared = off_thread(move || {
+        let (seeds, _) = draw_seeds(&of, &identity)?;
+        let training =
+            trains.then(|| ForestTraining::new(&all.training, &HashMap::new(), &of, seeds));
+        let training = training.transpose().map_err(unfit)?;
+        Ok((TrainingRows::new(&of, &identity, training.as_ref(), &all.training)?, training))
+    });
+    let (rows, training) = super::leave_if_unfit(run, prepared.await?).await?;
+    let mut course = NetworkRun::open(run, job, keys, Arc::new(rows)).await?;
+    let model = match (course.train().await?, training) {
+        (None, _) => None,
+        (Some(_), None) => Some(Arc::new(require_model(store, manifest).await?)),
+        (Some(counted), Some(training)) => {
+            let machine = course.machine();
+            let sigma = find_count_sigma(machine.job(), machine.noise_shares());
+            let leaves =
+                training.score_leaves(&counted, machine.counts().unwrap_or_default(), sigma);
+            let banks = spec.banks.iter().map(ToString::to_string).collect();
+            let model = training.to_model(&file.training, banks, leaves.map_err(unfit)?);
+            let stored =
+                Batch::new().put_record(FOREST_DATA, &locate_model(manifest), encode(&model));
+            store.commit(stored).await?;
+            Some(Arc::new(model))
+        }
+    };
+    if let Some(model) = model.clone() {
+        let all = Arc::clone(&file);
+        let ratings = off_thread(move || model.rate(&all)).await?.map_err(unfit)?;
+        let payments = |query: &PlannedQuery| {
+            let rated = |row: &usize| file.new[*row].payment.as_ref().ok().zip(ratings[*row]);
+            Vec::from_iter(query.rows.iter().filter_map(rated))
+        };
+        let rows = |query: &PlannedQuery| {
+            let rows =
+                payments(query).into_iter().map(|(payment, r)| tabulate(payment, r.by_class));
+            Ok(QueryRows::Open(rows.collect::<Result<_, _>>()?))
+        };
+        let accounts = |query: &PlannedQuery| {
+            payments(query).into_iter().flat_map(|(payment, _)| name_accounts(payment)).collect()
+        };
+        course.score(&queries, &rows, Some(&accounts)).await?;
+        for (line, rating) in lines.iter_mut().zip(&ratings) {
+            line.alone = rating.map(|rating| rating.alone);
+        }
+    }
+    for (query, planned) in (0..).zip(&queries) {
+        let Some(why) = course.explain(query) else { continue };
+        planned.rows.iter().for_each(|row| why.clone_into(&mut lines[*row].note));
+    }
+    let (outcome, network) = course.finish(&queries).await?;
+    network.scores.iter().for_each(|(row, score)| lines[*row].score = Some(*score));
+    if !queries.is_empty() || spec.only_scores() {
+        let warning = count_unscored(&lines).map(|detail| PartyEvent::DataNote { detail });
+        let gain = compare_scores(&lines).map(PartyEvent::Compared);
+        warning.iter().chain(&gain).for_each(|event| run.party.report(event));
+    }
+    Ok(ForestEnd { outcome, model, lines, network })
+}

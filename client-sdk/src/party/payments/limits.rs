@@ -1,0 +1,152 @@
+//! Applies the limits on queries at a party: it books them, and the network plans within them.
+
+use std::collections::HashMap;
+
+use quorate_models::internal::{PaymentFile, code_key};
+use quorate_protocols::job::Manifest;
+use quorate_protocols::machine::Output;
+use quorate_protocols::workload::{PaymentsJobSpec, QueryLimits};
+use quorate_runtime::internal::StoredForest;
+use tokio::sync::MutexGuard;
+
+use super::super::PartyError;
+use super::super::job::JoinedJob;
+use super::NetworkTask;
+use super::plan::VERSION;
+use crate::accountant::BudgetError;
+use crate::payments::civil::DAY_SECONDS;
+use crate::payments::model::TRAINING_DAYS;
+use crate::payments::record::Payment;
+use crate::store::{Batch, Store, StoreError};
+
+/// Opens the ledger of a training, unless it exists.
+///
+/// # Security
+/// A bank pays for the training in the same transaction, before any flag leaves it. The network could
+/// otherwise skip its noise, and get its flags and fresh limits for free.
+pub(super) async fn open_ledger(job: &JoinedJob<'_>, is_network: bool) -> Result<(), PartyError> {
+    let (party, charge) = (job.party, job.manifest.charge(VERSION).filter(|_| !is_network));
+    let ledger = StoredForest::open(&party.store, &job.manifest).await?;
+    if ledger.is_empty() {
+        return Ok(());
+    }
+    let charge = Vec::from_iter(charge.map(Output::<(), ()>::Charge));
+    let (paid, _turn) = party.ledgers.settle(&party.store, &charge, ledger).await?;
+    Ok(party.store.commit(paid).await?)
+}
+
+/// Returns the writes that count `accounts`, and a lock that keeps other jobs out until their commit.
+pub(super) async fn book_accounts<'a>(
+    job: &JoinedJob<'a>,
+    accounts: &[String],
+) -> Result<(MutexGuard<'a, ()>, Batch), BudgetError> {
+    let (turn, store) = (job.party.forest_turn.lock().await, &job.party.store);
+    if accounts.is_empty() {
+        return Ok((turn, Batch::new()));
+    }
+    let forest = StoredForest::require(store, &job.manifest).await?;
+    Ok((turn, forest.book_accounts(store, accounts).await?))
+}
+
+/// Returns the payer's and the payee's account as the network counts them, which is as their banks do.
+#[must_use]
+pub fn name_accounts(payment: &Payment) -> [String; 2] {
+    [
+        format!("{}/{}", payment.sender_bank, code_key(&payment.ordering_account)),
+        format!("{}/{}", payment.receiver_bank, code_key(&payment.beneficiary_account)),
+    ]
+}
+
+/// Returns for each payment why it would exceed a limit, after the payments before it.
+pub(super) async fn find_excess(
+    store: &Store,
+    job: &Manifest,
+    limits: QueryLimits,
+    payments: &[&Payment],
+) -> Result<Vec<Option<String>>, StoreError> {
+    let accounts = Vec::from_iter(payments.iter().flat_map(|payment| name_accounts(payment)));
+    let (mut counts, mut left) = (HashMap::new(), limits.total);
+    if let Some(forest) = StoredForest::find(store, job).await? {
+        let stored = forest.count_accounts(store, &accounts).await?;
+        counts.extend(stored.into_iter().map(|(account, (_, count))| (account, count)));
+        left = left.min(forest.ledger.count_payments_left());
+    }
+    let mut excess = Vec::new();
+    for [payer, payee] in accounts.as_chunks().0 {
+        let more = if payer == payee { 2 } else { 1 };
+        let count = |account: &str| counts.get(account).copied().unwrap_or(0u32);
+        let is_full = |account: &str| count(account).saturating_add(more) > limits.per_account;
+        let full = [(payer, "payer"), (payee, "payee")].into_iter().find(|side| is_full(side.0));
+        excess.push(match full {
+            Some((_, side)) => Some(format!(
+                "the {side}'s account has reached its limit of {} queries",
+                limits.per_account
+            )),
+            None if left == 0 => Some("the limit of queried payments is reached".to_owned()),
+            None => {
+                left -= 1;
+                [payer, payee].into_iter().for_each(|side| *counts.entry(side).or_default() += 1);
+                None
+            }
+        });
+    }
+    Ok(excess)
+}
+
+/// Returns warnings about the limits that will not suffice for the new payments of a `file`.
+pub(super) fn warn_of_excess(
+    spec: &PaymentsJobSpec,
+    file: &PaymentFile,
+    excess: &[Option<String>],
+) -> Vec<String> {
+    let (count, mut warnings) = (excess.iter().flatten().count(), Vec::new());
+    if let Some(first) = excess.iter().flatten().next() {
+        warnings.push(format!(
+            "{count} of {} payments will get no score. The first: {first}. Only a new training gives new \
+             limits (--max-queries, --max-account-queries)",
+            file.new.len()
+        ));
+    }
+    let QueryLimits { per_window, window_ms, .. } = spec.queries;
+    if excess.len() - count > per_window as usize {
+        warnings.push(format!(
+            "the job scores only {per_window} of its {} payments every {} s",
+            excess.len() - count,
+            window_ms.div_ceil(1000)
+        ));
+    }
+    warnings
+}
+
+/// Returns warnings about the payments that a job without a kept forest will leave out.
+pub(in crate::party) fn warn_of_sample(spec: &PaymentsJobSpec, task: &NetworkTask) -> Vec<String> {
+    const REMEDY: &str = "A job from `quorate job create --payments` trains on all labelled payments, \
+        and gives every other one a score or a reason";
+    let days = || task.payments.iter().map(|payment| payment.timestamp / DAY_SECONDS);
+    let end = days().min().unwrap_or(0) + u64::from(TRAINING_DAYS);
+    let later = days().zip(&task.payments).filter(|(day, _)| *day >= end);
+    let (mut counts, mut all) = (HashMap::<String, u32>::new(), 0);
+    for (_, payment) in later {
+        all += 1;
+        for account in name_accounts(payment) {
+            *counts.entry(account.to_lowercase()).or_default() += 1;
+        }
+    }
+    let (QueryLimits { total, per_account, .. }, mut warnings) = (spec.queries, Vec::new());
+    let wanted = all.min(task.score as u64);
+    if wanted > total {
+        warnings.push(format!(
+            "{} of the {all} payments after the first {TRAINING_DAYS} days will get no score, because the job \
+             spends its {total} queries on a random sample. {REMEDY}",
+            all - total
+        ));
+    }
+    let most = counts.into_values().max().unwrap_or(0);
+    if u64::from(most) * wanted.min(total) > u64::from(per_account) * all {
+        warnings.push(format!(
+            "an account is in {most} of the later payments, but the job allows {per_account} queries about it, \
+             so other payments will lose their score too. {REMEDY}"
+        ));
+    }
+    warnings
+}

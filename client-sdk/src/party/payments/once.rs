@@ -1,0 +1,129 @@
+//! The network in a job that keeps no forest: it trains on the first days, and scores a sample of the others.
+
+use std::sync::Arc;
+
+use quorate_models::internal::{ForestTraining, find_count_sigma};
+use quorate_protocols::pv4fad::PaymentsJob;
+use quorate_protocols::pv4fad::forest::{ForestCells, LeafScores, PooledRule, Prior};
+use quorate_protocols::pv4fad::network::{NetworkJob, Reaching};
+use quorate_protocols::rejection::{Code, Rejection};
+use rand_core::Rng as _;
+
+use super::super::job::JoinedJob;
+use super::super::{PartyError, PartyEvent};
+use super::network::NetworkRun;
+use super::plan::{
+    PlannedQuery, QueryRows, TrainingRows, draw_seeds, find_sides, group_queries, tabulate,
+};
+use super::{NetworkTask, PaymentsFinished, PreparedJobKey, off_thread};
+use crate::api::Hex32;
+use crate::payments::model::PRIOR_ROWS;
+use crate::payments::record::Payment;
+use crate::payments::reference::replay::PaymentsReplay;
+
+/// What scores are made of once the version is trained.
+enum ScoreParts {
+    /// The forest's scores by class.
+    Open(LeafScores),
+    /// In a strict job: the forest's scores without banks, and how pooled counts move them.
+    Strict { alone: LeafScores, rule: PooledRule },
+}
+
+impl ScoreParts {
+    fn new(
+        training: &ForestTraining,
+        machine: &NetworkJob,
+        counted: &[bool],
+    ) -> Result<Self, Rejection> {
+        let (job, shares, forest) = (machine.job(), machine.noise_shares(), &training.forest);
+        if job.strict {
+            let (none, prior) = (ForestCells::new(forest), Prior::new(PRIOR_ROWS, None));
+            let alone = LeafScores::new(forest, &training.count(counted), &none, prior);
+            let rule = PooledRule::new(job.trees.into(), job.pooled_sigma(shares));
+            return Ok(Self::Strict { alone, rule });
+        }
+        let counts = machine.counts().unwrap_or_default();
+        let leaves = training.score_leaves(counted, counts, find_count_sigma(job, shares));
+        leaves.map(Self::Open).map_err(|error| Rejection::new(Code::WrongState, error.to_string()))
+    }
+
+    fn ask(
+        &self,
+        training: &ForestTraining,
+        all: &[Payment],
+        query: &PlannedQuery,
+    ) -> Result<QueryRows, Rejection> {
+        let (ForestTraining { forest, columns, .. }, rows) = (training, query.rows.iter().copied());
+        Ok(match self {
+            Self::Open(leaves) => {
+                let row = |row: usize| tabulate(&all[row], leaves.of(forest, columns.row(row)));
+                QueryRows::Open(rows.map(row).collect::<Result<_, _>>()?)
+            }
+            Self::Strict { alone, rule } => {
+                let row = |row: usize| {
+                    let cells = |leaf: u32| {
+                        let leaf = u16::try_from(leaf).unwrap_or(0);
+                        [2 * leaf + 1, 2 * leaf]
+                    };
+                    let [own, ..] = alone.of(forest, columns.row(row));
+                    let leaves = forest.leaves(columns.row(row)).map(cells).collect();
+                    Ok(Reaching { accounts: find_sides(&all[row])?.accounts, leaves, own })
+                };
+                QueryRows::Strict(rows.map(row).collect::<Result<_, Rejection>>()?, *rule)
+            }
+        })
+    }
+}
+
+/// Trains and scores until the job ends.
+pub(super) async fn run(
+    run: &JoinedJob<'_>,
+    job: PaymentsJob,
+    keys: Arc<PreparedJobKey>,
+    task: NetworkTask,
+) -> Result<PaymentsFinished, PartyError> {
+    let (identity, of) = (Arc::clone(&run.party.keys.identity), job.clone());
+    let planned = off_thread(move || {
+        let (NetworkTask { payments: all, score }, (seeds, mut rng)) =
+            (task, draw_seeds(&of, &identity)?);
+        let training = ForestTraining::of_first_days(&all, &of, seeds);
+        let training = training.map_err(|error| PartyError::Config(error.to_string()))?;
+        let rows = TrainingRows::new(&of, &identity, Some(&training), &all)?;
+        let mut scored = training.sample.test.clone();
+        for last in (1..scored.len()).rev() {
+            let product = u128::from(rng.next_u64()) * (last as u128 + 1);
+            scored.swap(last, usize::try_from(product >> 64).unwrap_or(last));
+        }
+        scored.truncate(score.min(usize::try_from(of.queries.total).unwrap_or(usize::MAX)));
+        scored.sort_unstable();
+        let queries = group_queries(&of, scored.into_iter().map(|row| (row, &all[row])))?;
+        Ok((Arc::new(rows), training, seeds, queries, all))
+    });
+    let (rows, training, seeds, queries, all) = super::leave_if_unfit(run, planned.await?).await?;
+    let mut course = NetworkRun::open(run, job, keys, Arc::clone(&rows)).await?;
+    let counted = course.train().await?;
+    if let Some(counted) = &counted {
+        let parts = ScoreParts::new(&training, course.machine(), counted)?;
+        course.score(&queries, &|query| parts.ask(&training, &all, query), None).await?;
+    }
+    let (outcome, mut network) = course.finish(&queries).await?;
+    if !network.unscored.is_empty() {
+        let (count, scored) = (network.unscored.len(), network.scores.len());
+        let detail = format!(
+            "{count} of {} queried payments have no score, because a bank was away or a query limit was reached",
+            count + scored
+        );
+        run.party.report(&PartyEvent::DataNote { detail });
+    }
+    network.replay = run.party.replayable.then(|| PaymentsReplay {
+        forest_seed: Hex32(seeds.joint),
+        model_seed: seeds.alone,
+        rows: (0..rows.payments.len())
+            .filter_map(|payment| rows.layout.row(payment))
+            .map(|row| hex::encode(row.0))
+            .collect(),
+        counted: counted.unwrap_or_default(),
+        scored: network.scores.iter().map(|(row, _)| *row).collect(),
+    });
+    Ok(PaymentsFinished { outcome, network: Some(network) })
+}

@@ -1,0 +1,53 @@
+//! Makes the table `[payments]` of a job from a few settings.
+
+use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{
+    MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits,
+};
+
+use crate::payments::model::{DEPTH, TREES};
+use crate::payments::reference::plaintext::MOST_ROWS;
+
+/// The default limits on queries, besides the total.
+const PER_HOUR: u32 = 100_000;
+const PER_ACCOUNT: u32 = 1000;
+
+/// What the creator of a payments training has chosen.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct PaymentsRequest {
+    pub trees: Option<u32>,
+    pub max_rows: Option<u64>,
+    pub max_queries: Option<u64>,
+    pub max_account_queries: Option<u32>,
+    pub has_noise: bool,
+}
+
+/// Returns a training that keeps its forest. The manifest checks the limits of each value.
+#[must_use]
+pub fn plan_payments(
+    network: Name,
+    mut banks: Vec<Name>,
+    request: PaymentsRequest,
+) -> PaymentsJobSpec {
+    banks.sort_unstable();
+    let narrow = |value: u32| u16::try_from(value).unwrap_or(u16::MAX);
+    let spec = PaymentsJobSpec {
+        network,
+        banks,
+        class_bits: 2,
+        trees: narrow(request.trees.unwrap_or(TREES).max(1)),
+        depth: narrow(DEPTH),
+        part_rows: PART_ROWS,
+        rows_per_account: if request.has_noise { MOST_ROWS.get() } else { u32::MAX },
+        max_rows: request.max_rows.unwrap_or(MAX_PAYMENTS),
+        versions: 1,
+        queries: QueryLimits {
+            total: request.max_queries.unwrap_or(MAX_QUERIED),
+            per_window: PER_HOUR,
+            window_ms: 3_600_000,
+            per_account: request.max_account_queries.unwrap_or(PER_ACCOUNT),
+        },
+        strict: false,
+    };
+    spec.keep_forest()
+}

@@ -1,0 +1,88 @@
+//! Scores payments with a forest on a machine that has the banks' tables too.
+
+use std::collections::HashMap;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use quorate_client::internal::{PaymentScore, PaymentsModel, PaymentsSource, count_unscored};
+use quorate_client::payments::PaymentsError;
+use quorate_client::payments::bank::AccountBook;
+use quorate_client::schema_file::SchemaDocument;
+use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_protocols::wire::Name;
+
+use super::predict_joined::is_named_after;
+
+/// Reads a table of payments or accounts, through the text of its schema file if it has one.
+pub(super) fn read_with<T>(
+    file: &Path,
+    options: &ReadOptions,
+    schema: Option<&str>,
+    read: impl FnOnce(PaymentsSource<'_>) -> Result<T, PaymentsError>,
+) -> anyhow::Result<T> {
+    let label = format!("the schema of {}", file.display());
+    let schema = schema.map(|text| SchemaDocument::parse(text, &label)).transpose()?;
+    let schema = schema.unwrap_or_default();
+    let (origin, options) =
+        (&TableOrigin::File(file.to_owned()), &schema.declare_zones(options.clone()));
+    Ok(read(PaymentsSource { origin, options, mapping: &schema.file.own() })?)
+}
+
+/// Returns the bank after which a file is named. Of `bank-1` and `bank-1-east`, the longer name wins.
+pub(super) fn find_bank<'a>(
+    file: &Path,
+    banks: impl IntoIterator<Item = &'a String>,
+) -> Option<&'a String> {
+    banks.into_iter().filter(|bank| is_named_after(file, bank)).max_by_key(|bank| bank.len())
+}
+
+/// Writes a line for every payment of the first file. The others hold the banks' accounts.
+pub(super) fn run(
+    model: &PaymentsModel,
+    files: &[&PathBuf],
+    options: &ReadOptions,
+    schema: Option<&str>,
+    open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
+) -> anyhow::Result<()> {
+    let schema = |party: usize| schema.or(model.schemas.get(party).map(String::as_str));
+    let (payments, accounts) = files.split_first().context("name the table of payments")?;
+    let expected = || {
+        format!(
+            "give the payments first, and then one table named after each of {}",
+            model.banks.join(", ")
+        )
+    };
+    let (mut books, mut warnings) = (HashMap::new(), Vec::new());
+    for file in accounts {
+        let bank = find_bank(file, &model.banks).filter(|bank| !books.contains_key(*bank));
+        let bank = bank
+            .with_context(|| format!("{} is no further bank's; {}", file.display(), expected()))?;
+        let party = model.banks.iter().position(|other| other == bank).unwrap_or(0) + 1;
+        let (rows, notes) =
+            read_with(file, options, schema(party), |table| table.read_fit_accounts())?;
+        books.insert(bank.clone(), AccountBook::new(&rows));
+        warnings.extend(notes.into_iter().map(|note| format!("{bank}: {note}")));
+    }
+    ensure!(books.len() == model.banks.len(), "a bank's table is missing; {}", expected());
+    let banks = model.banks.iter().map(|bank| Name::new(bank)).collect::<Result<Vec<_>, _>>()?;
+    let (file, notes) =
+        read_with(payments, options, schema(0), |table| table.read_file(&banks, false))?;
+    let lines = model.score_in_clear(&file, &books)?;
+    for (bank, book) in model.banks.iter().filter_map(|bank| books.get_key_value(bank)) {
+        let sides = file.list_readable().flat_map(|(_, own)| {
+            [
+                (&own.sender_bank, &own.ordering_account),
+                (&own.receiver_bank, &own.beneficiary_account),
+            ]
+        });
+        let accounts = sides.filter(|side| side.0 == bank).map(|side| side.1.as_str());
+        warnings.extend(book.doubt(accounts).map(|doubt| format!("{bank}: {doubt}")));
+    }
+    for warning in warnings.into_iter().chain(notes).chain(count_unscored(&lines)) {
+        eprintln!("warning: {warning}");
+    }
+    let mut output = open()?;
+    let written = output.write_all(&PaymentScore::to_csv(&lines, "score")?);
+    written.and_then(|()| output.flush()).context("cannot write the scores")
+}
