@@ -33,10 +33,21 @@ from .jobs import (
 )
 from .local import Local, local
 from .party import Job, Party
-from .results import Evaluation, Mean, Model, Number, Opened, Part, Scores, Statistics, Tuned
+from .results import (
+    Evaluation,
+    Mean,
+    Model,
+    Number,
+    Opened,
+    Part,
+    PaymentScores,
+    Scores,
+    Statistics,
+    Tuned,
+)
 from .risk import RiskCounts, RiskTable, count_risk, look_up_risk
 from .schema import Schema
-from .training import JoinedModel, train
+from .training import JoinedModel, PaymentsModel, train, train_payments
 
 __all__ = [
     "Aggregator",
@@ -60,7 +71,9 @@ __all__ = [
     "Opened",
     "Part",
     "Party",
+    "PaymentScores",
     "Payments",
+    "PaymentsModel",
     "Refused",
     "Repeated",
     "RiskCounts",
@@ -80,6 +93,7 @@ __all__ = [
     "local",
     "look_up_risk",
     "train",
+    "train_payments",
 ]
 __all__.extend(GENERATED)
 globals().update(GENERATED)

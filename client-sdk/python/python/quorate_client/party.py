@@ -25,7 +25,7 @@ from . import _core
 from .arrays import describe_array, describe_layout, flatten, label_order, to_array, unsort
 from .frames import is_spark, to_frame
 from .jobs import WORKLOADS
-from .results import Evaluation, Mean, Model, Opened, Part, Scores, Statistics, Tuned
+from .results import Evaluation, Mean, Model, Opened, Part, PaymentScores, Scores, Statistics, Tuned
 from .schema import Schema, _schema_file
 
 Listener = Callable[[dict[str, Any]], None]
@@ -608,18 +608,34 @@ class Job:
         return Part(left["model"], Scores(rows, values, []), left.get("reasons"))
 
     def payments(
-        self, *, accounts: Any = None, payments: Any = None, score: int | None = None
+        self,
+        *,
+        accounts: Any = None,
+        payments: Any = None,
+        score: int | None = None,
+        schema: Any = None,
     ) -> Scores | None:
         """Takes part in a payments job.
 
         A bank passes its `accounts` and answers queries until the job ends. The network passes its `payments` and
-        gets scores for at most `score` of them.
+        gets scores for at most `score` of them, as `PaymentScores` if the forest is kept. `schema` maps the table's
+        names and values.
         """
         self._check("payments")
         if (accounts is None) == (payments is None):
             raise TypeError("a bank gives accounts=, the network payments=")
         given = payments if accounts is None else accounts
-        found = self._take_part(given, None, None, score)["scores"]
+        left = self._take_part(given, schema, None, score)
+        if "lines" in left:
+            lines = [line for line in left["lines"] if line["row"] is not None]
+            return PaymentScores(
+                np.array([line["row"] for line in lines], dtype=np.int64),
+                np.array([line["score"] for line in lines], dtype=np.float64),
+                [line["id"] for line in lines],
+                np.array([line["alone"] for line in lines], dtype=np.float64),
+                [line["note"] for line in lines],
+            )
+        found = left["scores"]
         if found is None:
             return None
         rows = np.array([row for row, _, _ in found], dtype=np.int64)

@@ -623,6 +623,16 @@ class Scores:
 
 
 @dataclass(frozen=True)
+class PaymentScores(Scores):
+    """The result for every payment that does not train. `values` is NaN if a payment has no score."""
+
+    #: The scores of the network's own model.
+    alone: npt.NDArray[np.float64]
+    #: Why a payment has no score, or `""`.
+    notes: list[str]
+
+
+@dataclass(frozen=True)
 class Part:
     """One party's part of a vertically trained model."""
 

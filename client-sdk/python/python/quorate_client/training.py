@@ -6,6 +6,7 @@ import csv
 import io
 import json
 import os
+import re
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
@@ -19,7 +20,7 @@ from numpy.typing import NDArray
 
 from . import _core, binary
 from .frames import to_frame
-from .results import Model
+from .results import Model, PaymentScores
 from .schema import Schema
 
 SchemaSource = Schema | str | PathLike[str]
@@ -58,18 +59,94 @@ class JoinedModel:
         return [line[-1] for line in self._predict(tables)]
 
     def _predict(self, tables: Sequence[Any]) -> list[list[str]]:
-        with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
-            folder, inherited, files = Path(name), list[int](), list[str]()
-            for at, one in _number(tables):
-                if isinstance(one, str | PathLike):
-                    files.append(os.path.expanduser(one))
-                    continue
-                files.append(str(folder / f"bank-{at}.csv"))
-                inherited.append(stack.enter_context(_hold_in_memory(one, Path(files[-1]))))
-            self.save(folder / "model.json")
-            line = ["predict", "--", str(folder / "model.json"), *files]
-            printed = binary.run(*line, stacklevel=4, inherited=inherited)
-        return list(csv.reader(io.StringIO(printed)))[1:]
+        return _predict(self.document, [(f"bank-{at}", one) for at, one in _number(tables)])
+
+
+@dataclass(frozen=True)
+class PaymentsModel:
+    """A fraud forest, as `train_payments` returns it. It holds the training's account numbers."""
+
+    document: Mapping[str, Any] = field(repr=False)
+
+    @classmethod
+    def read(cls, path: str | PathLike[str]) -> PaymentsModel:
+        """Reads the file of `save`, of `quorate train --payments`, or of a network's `quorate party --model`."""
+        return cls(json.loads(Path(path).expanduser().read_text(encoding="utf-8")))
+
+    def save(self, path: str | PathLike[str]) -> None:
+        """Writes the file that `quorate predict` reads."""
+        Path(path).expanduser().write_text(json.dumps(self.document), encoding="utf-8")
+
+    def scores(self, payments: Any, accounts: Mapping[str, Any]) -> PaymentScores:
+        """Returns a score or a note for every payment, in their order.
+
+        Args:
+            payments: The network's frame or file. It needs no labels.
+            accounts: Each bank's current frame or file, by the bank's name.
+        """
+        lines = _predict(self.document, _name_parties(payments, accounts))
+        values, alone = (
+            np.array([line[column] or "nan" for line in lines], dtype=np.float64)
+            for column in (2, 3)
+        )
+        ids, notes = [line[1] for line in lines], [line[4] for line in lines]
+        return PaymentScores(np.arange(len(lines), dtype=np.int64), values, ids, alone, notes)
+
+
+def _predict(model: Mapping[str, Any], tables: Sequence[tuple[str, Any]]) -> list[list[str]]:
+    """Returns the lines of `quorate predict` for named tables."""
+    with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
+        path, inherited = Path(name) / "model.json", list[int]()
+        files = [_place(one, path.with_name(party), stack, inherited) for party, one in tables]
+        path.write_text(json.dumps(model), encoding="utf-8")
+        printed = binary.run("predict", "--", str(path), *files, stacklevel=5, inherited=inherited)
+    return list(csv.reader(io.StringIO(printed)))[1:]
+
+
+def _place(table: Any, stem: Path, stack: ExitStack, inherited: list[int]) -> str:
+    """Returns the path of a file, or holds a frame in memory under the name `stem`."""
+    if isinstance(table, str | PathLike):
+        return os.path.expanduser(table)
+    link = stem.with_name(f"{stem.name}.csv")
+    inherited.append(stack.enter_context(_hold_in_memory(table, link)))
+    return str(link)
+
+
+def _name_parties(payments: Any, accounts: Mapping[str, Any]) -> list[tuple[str, Any]]:
+    """Returns the network's table and the banks'. The program knows a bank by the name of its file."""
+    for bank, table in accounts.items():
+        if isinstance(table, str | PathLike):
+            name, start = (re.sub(r"[\W_]", "", one).lower() for one in (Path(table).name, bank))
+            if not name.startswith(start):
+                raise ValueError(f"the name of {table} must begin with {bank}; or pass a frame")
+    return [("network", payments), *accounts.items()]
+
+
+def train_payments(
+    payments: Any,
+    accounts: Mapping[str, Any],
+    *,
+    schema: str | PathLike[str] | None = None,
+    **flags: Any,
+) -> PaymentsModel:
+    """Trains a fraud forest on a network's labelled payments, and prints its gain over the network alone.
+
+    All roles run on this machine, so the call protects nothing.
+
+    Args:
+        payments: The network's frame or file.
+        accounts: Each bank's frame or file, by the bank's name in the payments.
+        schema: File whose keys `rename`, `values` and `units` map the tables' columns.
+        flags: Other flags of `quorate train`, such as `epsilon=2` or `exact=True`.
+    """
+    with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
+        folder, inherited = Path(name), list[int]()
+        tables = _name_parties(payments, accounts)
+        files = [_place(one, folder / party, stack, inherited) for party, one in tables]
+        words = _spell_flags({"schema": schema, "out": folder / "model.json"} | flags)
+        line = ["train", "--until-stdin-closes", "--payments", *words, "--", *files]
+        print(binary.follow(*line, folder=folder, names_result=False, inherited=inherited), end="")
+        return PaymentsModel.read(folder / "model.json")
 
 
 @overload
