@@ -46,7 +46,7 @@ export RUST_TEST_THREADS ?= $(shell echo $$((2 * $(CORES))))
 # Incremental compilation pays only after an edit, and slows the first build.
 export CARGO_INCREMENTAL ?= 0
 
-.PHONY: help demo python test test-core test-all test-rest test-python test-wheel checks tfhe lint bench bench-peers recipes text-models soak drills chart upgrade mutant \
+.PHONY: help demo python test test-core test-all test-rest test-python test-wheel checks tfhe tfhe-example lint bench bench-peers recipes text-models soak drills chart upgrade mutant \
 	fuzz docs programs deb image release times clean setup setup-lint setup-dev
 
 help:
@@ -56,7 +56,7 @@ help:
 	@echo "make test-core  only the schemes and state machines, for use while you edit them"
 	@echo "make test-all   and the browser, PostgreSQL, proxies, long sweeps, lints, the Python package, tfhe"
 	@echo "make python  the wheel of the package quorate-client; make test-wheel also tests it"
-	@echo "make tfhe    the tests of quorate-tfhe"
+	@echo "make tfhe    the tests of quorate-tfhe; make tfhe-example runs its processes on 2,000 payments"
 	@echo "make lint    layers, licences, format and lints"
 	@echo "make bench   criterion benches, one measured sum per served scheme, vertical training"
 	@echo "make bench-peers   the mean of long vectors beside Flower, SecAgg+, CKKS and Paillier"
@@ -160,6 +160,11 @@ tfhe: setup
 	@$(STEP) "tests of tfhe" $(CARGO) test $(TFHE)
 	@$(STEP) "documents of tfhe" $(CARGO) doc $(TFHE) --no-deps
 
+tfhe-example: setup
+	$(CARGO) build --locked $(LEAN) --bin quorate
+	$(CARGO) build $(TFHE)
+	tfhe/example.sh $(BUILT)
+
 python:
 	@scripts/setup.sh venv
 	$(CROSS) scripts/wheel.sh
@@ -205,7 +210,7 @@ bench: setup
 soak: SEED := $(shell echo $$RANDOM)
 # Ignored tests that write fixtures, or need an earlier program.
 soak: CHORES := released::make seeds_of_the_fuzzers another_version newer_version
-soak: setup-dev tfhe
+soak: setup-dev tfhe tfhe-example
 	@echo "To repeat this run: make soak SEED=$(SEED)"
 	export QUORATE_TEST_SEED=$(SEED) QUORATE_CRASH_SEED=$${QUORATE_CRASH_SEED:-$(SEED)} PROPTEST_RNG_SEED=$(SEED) \
 		QUORATE_SIM_SEEDS=$${QUORATE_SIM_SEEDS:-100000} QUORATE_CRASH_JOBS=$${QUORATE_CRASH_JOBS:-500}; \
