@@ -103,6 +103,7 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
         "job cancel {}",
         create(&world, "--train schema.toml --parties 5 --title 2026-01")
     ));
+    run_script("mkdir 0/running && touch 0/running/notes.txt", &folder);
     let mut stopped = Vec::new();
     for (month, &trees) in (1..).zip(trees) {
         (0..BANKS).for_each(|bank| export(&world, bank, month));
@@ -126,6 +127,7 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
         };
         assert!((0..BANKS).all(is_current) || !stopped.is_empty());
     }
+    assert!(world.path("0/running/notes.txt").exists());
     (world, stopped)
 }
 

@@ -20,7 +20,7 @@ pub(super) const LIVE: &str = "live.json";
 /// The model that a training writes. It begins as a copy of the one in use, to be compared with it.
 pub(super) const NEW: &str = "new.json";
 /// The folder with the copy of the export.
-const RUNNING: &str = "running";
+const RUNNING: &str = "monthly.copy";
 
 /// The current folder, while one month runs in it.
 pub(super) struct MonthFolder {
