@@ -39,7 +39,8 @@ fn write_tables() -> Testbed {
             .write(&format!("{bank}.csv"), &format!("account,name,address,flag\n{lines}{partner}"));
     }
     let line = |row: usize| {
-        let (from, to, is_wrong) = (row % 6 * 10, (row * 7 + row / 60) % 60, row % 11 == 0);
+        let (from, to, is_wrong) =
+            (row % 6 * 10, (row * 7 + row / 60) % 60, row.is_multiple_of(11));
         let name = if is_wrong { "Other".to_owned() } else { format!("Firm {to}") };
         let label = if is_wrong || to % 10 == 7 { "1" } else { "0" };
         pay("old", 1 + row / 16, [from, to], &name, label)
@@ -205,12 +206,8 @@ fn a_bank_pays_for_a_training_before_its_flags_leave() {
     let mut world = write_tables();
     let urls = serve(&mut world, None);
     let flags = format!("--payments network {} --rounds 1 --quorum 3", BANKS.join(" "));
-    let [refused, training] =
-        ["first", "second"].map(|title| create(&world, &format!("{flags} --title {title}")));
+    let training = create(&world, &flags);
     let mut all = Consortium { world, urls, training: training.clone() };
-    let poor = all.take_part("bank0", &refused, "bank0.csv --max-epsilon 3");
-    assert_says(&all.world.fail(&poor), &["BUDGET_SPENT"]);
-
     all.start_banks(&training);
     all.world.run(&all.take_part("network", &training, "network.csv"));
     BANKS.into_iter().for_each(|bank| all.world.ends(bank));
@@ -221,6 +218,10 @@ fn a_bank_pays_for_a_training_before_its_flags_leave() {
     all.start_banks(&job);
     ["network"].into_iter().chain(BANKS).for_each(|party| all.world.ends(party));
     assert_eq!(all.world.run("party budget --store bank0 --json"), spent);
+
+    let second = create(&all.world, &flags);
+    let poor = all.take_part("bank0", &second, "bank0.csv --max-epsilon 5");
+    assert_says(&all.world.fail(&poor), &["BUDGET_SPENT"]);
 }
 
 const ACCOUNT_IS_FULL: &str = "the payee's account has reached its limit of 3 queries";
