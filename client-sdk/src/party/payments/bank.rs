@@ -97,7 +97,10 @@ async fn answer(
         (message, stepped)
     })
     .await?;
-    let (next, said) = stepped?;
+    let (next, mut said) = stepped?;
+    let has_ledger = ForestLedger::identify(&run.manifest).is_some();
+    // The bank has paid for such a training when it opened the ledger.
+    said.retain(|output| !(has_ledger && matches!(output, Output::Charge(_))));
     if let Some(detail) = doubt_book(&tools.book, &message)
         && !tools.has_doubted.swap(true, Ordering::Relaxed)
     {
@@ -106,8 +109,7 @@ async fn answer(
     let before = role.machine().clone();
     let accounts = match &message {
         RelayedMessage::QueryAsk(_, asked)
-            if next.count_selections() > before.count_selections()
-                && ForestLedger::identify(&run.manifest).is_some() =>
+            if next.count_selections() > before.count_selections() && has_ledger =>
         {
             asked.peek()?.accounts.iter().map(|account| code_key(&account.account)).collect()
         }
