@@ -90,7 +90,7 @@ impl PaymentFile {
     }
 }
 
-/// The result for a [`NewPayment`].
+/// The result for a row that does not train.
 #[derive(Clone, Serialize)]
 pub struct PaymentScore {
     pub line: Option<u64>,
