@@ -13,7 +13,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from os import PathLike
 from pathlib import Path
-from typing import Any, overload
+from typing import Any, Self, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,19 +27,24 @@ SchemaSource = Schema | str | PathLike[str]
 
 
 @dataclass(frozen=True)
-class JoinedModel:
-    """A vertical model with the parts of all parties, as `train` returns it for an `identifier`."""
+class _PackedModel:
+    """A model that only the program can score with."""
 
     document: Mapping[str, Any] = field(repr=False)
 
     @classmethod
-    def read(cls, path: str | PathLike[str]) -> JoinedModel:
-        """Reads the file of `save`, or of `quorate train --identifier`."""
+    def read(cls, path: str | PathLike[str]) -> Self:
+        """Reads the file of `save`, or the program's file of the same kind of model."""
         return cls(json.loads(Path(path).expanduser().read_text(encoding="utf-8")))
 
     def save(self, path: str | PathLike[str]) -> None:
         """Writes the file that `quorate predict` reads."""
         Path(path).expanduser().write_text(json.dumps(self.document), encoding="utf-8")
+
+
+@dataclass(frozen=True)
+class JoinedModel(_PackedModel):
+    """A vertical model with the parts of all parties, as `train` returns it for an `identifier`."""
 
     def scores(self, tables: Sequence[Any]) -> NDArray[np.float64]:
         """Returns a value for each class and each row of the label holder, or NaN if a row has no score.
@@ -63,19 +68,8 @@ class JoinedModel:
 
 
 @dataclass(frozen=True)
-class PaymentsModel:
+class PaymentsModel(_PackedModel):
     """A fraud forest, as `train_payments` returns it. It holds the training's account numbers."""
-
-    document: Mapping[str, Any] = field(repr=False)
-
-    @classmethod
-    def read(cls, path: str | PathLike[str]) -> PaymentsModel:
-        """Reads the file of `save`, of `quorate train --payments`, or of a network's `quorate party --model`."""
-        return cls(json.loads(Path(path).expanduser().read_text(encoding="utf-8")))
-
-    def save(self, path: str | PathLike[str]) -> None:
-        """Writes the file that `quorate predict` reads."""
-        Path(path).expanduser().write_text(json.dumps(self.document), encoding="utf-8")
 
     def scores(self, payments: Any, accounts: Mapping[str, Any]) -> PaymentScores:
         """Returns a score or a note for every payment, in their order.
