@@ -3,6 +3,9 @@
 //! Lundberg, Erion and Lee (2018), "Consistent Individualized Feature Attribution for Tree Ensembles", Algorithm 2. What a
 //! feature is not known of goes both ways, by the second derivatives behind each child, or in sealed trees by its
 //! [cover](super::covers).
+//!
+//! A leaf's share of the values depends only on the features at which a row leaves the leaf's path. So all rows with the same
+//! such features share one computation, as in Yang (2021), "Fast TreeSHAP", version 2.
 
 use quorate_protocols::model::{Boost, BoostTree};
 use quorate_protocols::workload::BoostSpec;
@@ -12,102 +15,115 @@ use super::super::data::Dataset;
 use super::covers::{OwnCovers, add_covers};
 use super::{BinnedRows, SCORE_UNIT, unweighted};
 
+/// Rows that visit a tree together.
+const BLOCK_ROWS: usize = 1024;
+/// The most features on a path, which is more than the deepest tree has.
+const MOST_FEATURES: usize = 16;
+
+/// A value for each feature of a path.
+type PathValues = [f64; MOST_FEATURES];
+
 /// A feature on the way to a node.
 #[derive(Clone, Copy)]
 struct PathFeature {
     feature: usize,
     /// Share of the rows that go this way if the feature is not known.
-    zero: f64,
-    /// 1 if the row goes this way, else 0.
-    one: f64,
-    /// Weight of the sets of so many known features.
-    weight: f64,
+    share: f64,
 }
 
-/// The features on the way from the root, each once.
-#[derive(Clone, Default)]
-struct Path(Vec<PathFeature>);
-
-impl Path {
-    fn extend(&mut self, feature: usize, zero: f64, one: f64) {
-        let depth = self.0.len();
-        let weight = if depth == 0 { 1.0 } else { 0.0 };
-        self.0.push(PathFeature { feature, zero, one, weight });
-        let all = (depth + 1) as f64;
-        for place in (0..depth).rev() {
-            let before = self.0[place].weight;
-            self.0[place + 1].weight += one * before * (place + 1) as f64 / all;
-            self.0[place].weight = zero * before * (depth - place) as f64 / all;
+/// Returns what a `leaf` adds to each feature of its `path`, for a row that leaves the path at the features in the bits `misses`.
+fn attribute(path: &[PathFeature], misses: u16, leaf: f64) -> PathValues {
+    let (depth, follows) = (path.len(), |at: usize| misses >> at & 1 == 0);
+    // The probability of reaching the leaf, summed over the sets of so many known features.
+    let mut sets = [0.0; MOST_FEATURES + 1];
+    sets[0] = 1.0;
+    for (at, own) in path.iter().enumerate() {
+        for size in (0..=at).rev() {
+            sets[size + 1] += if follows(at) { sets[size] } else { 0.0 };
+            sets[size] *= own.share;
         }
     }
-
-    /// The weights without the feature at `index`, from the last on.
-    fn without(&self, index: usize) -> impl Iterator<Item = f64> + '_ {
-        let PathFeature { zero, one, .. } = self.0[index];
-        let depth = self.0.len() - 1;
-        let (all, mut next) = ((depth + 1) as f64, self.0[depth].weight);
-        (0..depth).rev().map(move |place| {
-            let (weight, rest) = (self.0[place].weight, (depth - place) as f64);
-            if one == 0.0 {
-                return weight * all / (zero * rest);
-            }
-            let own = next * all / ((place + 1) as f64 * one);
-            next = weight - own * zero * rest / all;
-            own
-        })
+    let mut values = [0.0; MOST_FEATURES];
+    for (at, own) in path.iter().enumerate() {
+        // Takes this feature out of the sets again, and weighs each size by its share of the orders.
+        let (mut sum, mut without, mut orders) = (0.0, 0.0, 1.0 / depth as f64);
+        for size in (0..depth).rev() {
+            without = if follows(at) {
+                sets[size + 1] - own.share * without
+            } else {
+                sets[size] / own.share
+            };
+            sum += orders * without;
+            orders *= (depth - size) as f64 / size.max(1) as f64;
+        }
+        values[at] = sum * (f64::from(follows(at)) - own.share) * leaf;
     }
-
-    fn remove(&mut self, index: usize) {
-        let weights: Vec<f64> = self.without(index).collect();
-        self.0.remove(index);
-        self.0.iter_mut().rev().zip(weights).for_each(|(step, weight)| step.weight = weight);
-    }
+    values
 }
 
-/// A tree, and a row in it.
+/// A block of rows on its way through the trees of one output.
 struct Walk<'a> {
-    tree: &'a BoostTree,
-    row: &'a [u16],
+    rows: &'a [&'a [u16]],
     bins: &'a [Option<u32>],
     /// The first feature of each column.
     firsts: &'a [usize],
-    /// What each feature moved so far.
-    moved: &'a mut [f64],
+    /// What each feature has moved in each row so far.
+    moved: Vec<Vec<f64>>,
+    /// The features from the root to the present node, each once.
+    path: Vec<PathFeature>,
+    /// The present leaf's values for each set of misses.
+    table: Vec<PathValues>,
 }
 
 impl Walk<'_> {
-    fn cover(&self, node: u32) -> f64 {
-        self.tree.nodes.get(node as usize).map_or(0.0, |node| node.hessian as f64)
+    /// Adds the leaves below a node, given where each row has left the way to it.
+    fn visit(&mut self, tree: &BoostTree, node: u32, misses: &[u16]) -> Result<(), LearnError> {
+        let Some(found) = tree.nodes.get(node as usize) else { return Ok(()) };
+        let Some(split) = found.split else {
+            self.add_leaf(found.leaf as f64 * SCORE_UNIT, misses);
+            return Ok(());
+        };
+        let (column, depth) = (split.column as usize, self.path.len());
+        let bins = self.bins[column];
+        let feature = self.firsts[column] + if bins.is_some() { 0 } else { split.value as usize };
+        // A feature that was split before counts once, with both shares.
+        let at = self.path.iter().position(|own| own.feature == feature).unwrap_or(depth);
+        if at == MOST_FEATURES {
+            return Err(LearnError::State);
+        } else if at == depth {
+            self.path.push(PathFeature { feature, share: 1.0 });
+        }
+        let cover =
+            |node: u32| tree.nodes.get(node as usize).map_or(0.0, |node| node.hessian as f64);
+        let (share, mut next) = (self.path[at].share, misses.to_vec());
+        for child in [split.first, split.first + 1] {
+            self.path[at].share = share * cover(child).max(0.5) / cover(node).max(1.0);
+            for ((next, misses), row) in next.iter_mut().zip(misses).zip(self.rows) {
+                *next = misses | u16::from(split.child(row[column].into(), bins) != child) << at;
+            }
+            self.visit(tree, child, &next)?;
+        }
+        self.path[at].share = share;
+        self.path.truncate(depth);
+        Ok(())
     }
 
-    fn visit(&mut self, node: u32, mut path: Path, (feature, zero, one): (usize, f64, f64)) {
-        path.extend(feature, zero, one);
-        let Some(found) = self.tree.nodes.get(node as usize) else { return };
-        let Some(split) = found.split else {
-            for (index, step) in path.0.iter().enumerate().skip(1) {
-                let sets: f64 = path.without(index).sum();
-                self.moved[step.feature] +=
-                    sets * (step.one - step.zero) * found.leaf as f64 * SCORE_UNIT;
-            }
-            return;
-        };
-        let column = split.column as usize;
-        let is_number = self.bins[column].is_some();
-        let feature = self.firsts[column] + if is_number { 0 } else { split.value as usize };
-        let hot = split.child(u32::from(self.row[column]), self.bins[column]);
-        let cold = if hot == split.first { split.first + 1 } else { split.first };
-        // A feature that was split before counts once, with both shares.
-        let known = path.0.iter().skip(1).position(|step| step.feature == feature);
-        let (mut zero, mut one) = (1.0, 1.0);
-        if let Some(index) = known {
-            (zero, one) = (path.0[index + 1].zero, path.0[index + 1].one);
-            path.remove(index + 1);
+    fn add_leaf(&mut self, leaf: f64, misses: &[u16]) {
+        let Self { path, table, moved, .. } = self;
+        let is_tabled = 1 << path.len() <= misses.len();
+        table.clear();
+        match is_tabled {
+            true => table
+                .extend((0..=u16::MAX).take(1 << path.len()).map(|own| attribute(path, own, leaf))),
+            false => table.extend(misses.iter().map(|own| attribute(path, *own, leaf))),
         }
-        let all = self.cover(node).max(1.0);
-        let share = |child: f64| zero * child.max(0.5) / all;
-        let shares = (share(self.cover(hot)), share(self.cover(cold)));
-        self.visit(hot, path.clone(), (feature, shares.0, one));
-        self.visit(cold, path, (feature, shares.1, 0.0));
+        for (row, moved) in moved.iter_mut().enumerate() {
+            let (values, mut at) = (&table[if is_tabled { misses[row].into() } else { row }], 0);
+            while at < path.len() {
+                moved[path[at].feature] += values[at];
+                at += 1;
+            }
+        }
     }
 }
 
@@ -158,22 +174,22 @@ pub(super) fn compute_contributions(
         start[output] as f64 * SCORE_UNIT + trees.map(|tree| mean(tree, 0)).sum::<f64>()
     });
     let (begins, unit) = (begins.collect::<Vec<_>>(), spec.score_unit());
-    let of_row = |row: &[u16]| {
-        let of_output = |(output, begin): (usize, &f64)| {
-            let mut moved = vec![0.0; count + 1];
+    let (rows, mut all) = (Vec::from_iter(binned.rows()), vec![Vec::new(); data.rows]);
+    for (rows, found) in rows.chunks(BLOCK_ROWS).zip(all.chunks_mut(BLOCK_ROWS)) {
+        for (output, begin) in begins.iter().enumerate() {
+            let (moved, (path, table)) =
+                (vec![vec![0.0; count + 1]; rows.len()], Default::default());
+            let mut walk = Walk { rows, bins: &binned.bins, firsts: &firsts, moved, path, table };
             for tree in trees.iter().skip(output).step_by(outputs) {
-                let (bins, firsts) = (&binned.bins, &firsts);
-                let mut walk = Walk { tree, row, bins, firsts, moved: &mut moved };
-                walk.visit(0, Path::default(), (count, 1.0, 1.0));
+                walk.visit(tree, 0, &vec![0; rows.len()])?;
             }
-            moved[count] = *begin;
-            moved.iter_mut().for_each(|value| *value *= unit);
-            if let Some(target) = spec.real {
-                moved[count] += target.offset;
+            for (found, mut moved) in found.iter_mut().zip(walk.moved) {
+                moved[count] = *begin;
+                moved.iter_mut().for_each(|value| *value *= unit);
+                moved[count] += spec.real.map_or(0.0, |target| target.offset);
+                found.push(moved);
             }
-            moved
-        };
-        begins.iter().enumerate().map(of_output).collect()
-    };
-    Ok(binned.rows().map(of_row).collect())
+        }
+    }
+    Ok(all)
 }
