@@ -12,17 +12,20 @@ use super::lookup::{ByteTable, try_sum_entries};
 use super::nibbles::RangeTable;
 
 /// Columns whose ranges of cells have at most 256 combinations.
+#[derive(Default)]
 pub(super) struct JoinedColumns {
     /// The position of the first combination in a histogram.
     start: usize,
     /// Each column, with the first cell of each of its ranges.
-    parts: Vec<(ColumnCells, Vec<u8>)>,
-    /// What each cell of each column adds to the number of a combination.
+    parts: Vec<(ColumnCells, Vec<u16>)>,
+    /// What each cell of each column adds to the number of a combination, if the columns are narrow.
     tables: Vec<(ByteTable, Option<RangeTable>)>,
+    /// The same if they are wide.
+    wide_tables: Vec<Vec<u8>>,
 }
 
 impl JoinedColumns {
-    /// Takes the narrow columns out of `layout`, and puts the cells of their combinations after the other columns.
+    /// Takes the columns with few ranges out of `layout`, and puts the cells of their combinations after the other columns.
     pub(super) fn take(layout: &mut HistogramLayout, candidates: &[Candidate]) -> Vec<Self> {
         let mut firsts = vec![vec![0]; layout.columns.len()];
         for candidate in candidates {
@@ -30,19 +33,22 @@ impl JoinedColumns {
             // The last cell of a number holds the missing values.
             let next =
                 if candidate.is_level { value + 1 } else { layout.columns[column].width - 1 };
-            firsts[column].extend([value, next].map(|cell| u8::try_from(cell).unwrap_or(0)));
+            firsts[column].extend([value, next].map(|cell| u16::try_from(cell).unwrap_or(0)));
         }
-        let mut all = Vec::<Self>::new();
-        for column in layout.columns.extract_if(.., |own| BinnedColumn::is_narrow(own.width)) {
-            let mut firsts = core::mem::take(&mut firsts[column.column]);
+        for column in &layout.columns {
+            let firsts = &mut firsts[column.column];
             firsts.retain(|cell| usize::from(*cell) < column.width);
             firsts.sort_unstable();
             firsts.dedup();
-            match all.last_mut().filter(|last| last.count_cells() * firsts.len() <= 256) {
+        }
+        let mut all = Vec::<Self>::new();
+        for column in layout.columns.extract_if(.., |own| firsts[own.column].len() <= 256) {
+            let (firsts, is_narrow) =
+                (firsts[column.column].clone(), BinnedColumn::is_narrow(column.width));
+            let last = all.iter_mut().rfind(|last| last.is_narrow() == is_narrow);
+            match last.filter(|last| last.count_cells() * firsts.len() <= 256) {
                 Some(last) => last.parts.push((column, firsts)),
-                None => {
-                    all.push(Self { start: 0, parts: vec![(column, firsts)], tables: Vec::new() })
-                }
+                None => all.push(Self { parts: vec![(column, firsts)], ..Self::default() }),
             }
         }
         layout.cells = 0;
@@ -51,23 +57,30 @@ impl JoinedColumns {
             layout.cells += wide.width;
         }
         for joined in &mut all {
-            (joined.start, joined.tables) = (layout.cells, joined.list_tables());
+            joined.start = layout.cells;
+            joined.fill_tables();
             layout.cells += joined.count_cells();
         }
         all
     }
 
-    fn list_tables(&self) -> Vec<(ByteTable, Option<RangeTable>)> {
-        let mut step = self.count_cells();
-        let of_column = |(_, firsts): &(_, Vec<u8>)| {
-            let mut table = [0; 256];
+    fn is_narrow(&self) -> bool {
+        self.parts.iter().all(|(column, _)| BinnedColumn::is_narrow(column.width))
+    }
+
+    fn fill_tables(&mut self) {
+        let (mut step, is_narrow) = (self.count_cells(), self.is_narrow());
+        for (column, firsts) in &self.parts {
+            let mut table = vec![0; column.width.max(256)];
             step /= firsts.len();
             for (digit, first) in firsts.iter().enumerate() {
                 table[usize::from(*first)..].fill(u8::try_from(digit * step).unwrap_or(0));
             }
-            (table, RangeTable::new(firsts, step))
-        };
-        self.parts.iter().map(of_column).collect()
+            match table.first_chunk().filter(|_| is_narrow) {
+                Some(table) => self.tables.push((*table, RangeTable::new(&to_bytes(firsts), step))),
+                None => self.wide_tables.push(table),
+            }
+        }
     }
 
     fn count_cells(&self) -> usize {
@@ -81,6 +94,15 @@ impl JoinedColumns {
 
     /// Returns the combination of each of so many rows.
     pub(super) fn find_cells(&self, columns: &[BinnedColumn], rows: usize) -> Vec<u8> {
+        if !self.wide_tables.is_empty() {
+            let mut joined = vec![0; rows];
+            for ((own, _), table) in self.parts.iter().zip(&self.wide_tables) {
+                if let BinnedColumn::Wide(cells) = &columns[own.column] {
+                    add_entries(&mut joined, cells, table);
+                }
+            }
+            return joined;
+        }
         let narrow = self.parts.iter().filter_map(|(own, _)| match &columns[own.column] {
             BinnedColumn::Narrow(cells) => Some(cells.as_slice()),
             BinnedColumn::Wide(_) => None,
@@ -96,7 +118,7 @@ impl JoinedColumns {
         try_sum_entries(&Vec::from_iter(by_bytes)).or_else(by_nibbles).unwrap_or_else(|| {
             let mut joined = vec![0; rows];
             for (cells, (_, firsts)) in narrow.zip(&self.parts) {
-                append_digits(&mut joined, cells, &firsts[1..]);
+                append_digits(&mut joined, cells, &to_bytes(&firsts[1..]));
             }
             joined
         })
@@ -112,6 +134,19 @@ impl JoinedColumns {
             }
             step *= firsts.len();
         }
+    }
+}
+
+fn to_bytes(cells: &[u16]) -> Vec<u8> {
+    cells.iter().map(|cell| u8::try_from(*cell).unwrap_or(0)).collect()
+}
+
+/// Adds each cell's entry of a `table` to its number.
+fn add_entries(numbers: &mut [u8], cells: &[u16], table: &[u8]) {
+    let (cells, mut row) = (&cells[..numbers.len()], 0);
+    while row < numbers.len() {
+        numbers[row] = numbers[row].wrapping_add(table[usize::from(cells[row])]);
+        row += 1;
     }
 }
 
@@ -177,14 +212,29 @@ mod tests {
         let spec = BoostSpec::default_for(schema);
         let parts = HistogramLayout::new(&spec, &[vec![], vec![]], 0).columns.into_iter();
         let parts = parts.zip([vec![0, 1, 127, 128, 250], vec![0, 64, 200]]).collect();
-        let joined = JoinedColumns { start: 0, parts, tables: Vec::new() };
-        let joined = JoinedColumns { tables: joined.list_tables(), ..joined };
+        let mut joined = JoinedColumns { parts, ..JoinedColumns::default() };
+        joined.fill_tables();
         let columns =
             [7, 11].map(|step| Vec::from_iter((0..=250u8).cycle().step_by(step).take(999)));
         let mut expected = vec![0; 999];
         for (cells, (_, firsts)) in columns.iter().zip(&joined.parts) {
-            append_digits(&mut expected, cells, &firsts[1..]);
+            append_digits(&mut expected, cells, &to_bytes(&firsts[1..]));
         }
-        assert_eq!(joined.find_cells(&columns.map(BinnedColumn::Narrow), 999), expected);
+        assert_eq!(joined.find_cells(&columns.clone().map(BinnedColumn::Narrow), 999), expected);
+
+        let widen = |(column, firsts): (ColumnCells, Vec<u16>)| {
+            let mut column = column;
+            column.width = 1004;
+            (column, firsts.into_iter().map(|first| 4 * first).collect())
+        };
+        let mut wide = JoinedColumns {
+            parts: joined.parts.into_iter().map(widen).collect(),
+            ..JoinedColumns::default()
+        };
+        wide.fill_tables();
+        let columns = columns.map(|cells| {
+            BinnedColumn::Wide(cells.into_iter().map(|cell| 4 * u16::from(cell) + 3).collect())
+        });
+        assert_eq!(wide.find_cells(&columns, 999), expected);
     }
 }
