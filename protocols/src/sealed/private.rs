@@ -22,17 +22,28 @@ impl Manifest {
     #[doc(hidden)]
     #[must_use]
     pub fn warn_of_few_cases(&self, first: &OpenedSum) -> Option<String> {
+        self.workload.has_private_trees().then_some(())?;
+        let [negative, positive] = read_classes(first.body.split_last()?.1);
+        Some(format!("{}. {}", self.doubt_cases(negative.min(positive))?, Self::CANCEL_ADVICE))
+    }
+
+    /// What a running job with too few cases should do.
+    #[doc(hidden)]
+    pub const CANCEL_ADVICE: &str = "To save the rest of the budget, cancel the job (quorate job cancel); \
+        then use more months or parties, or sealed trees";
+
+    /// Returns why so many rows of the rarer class are too few for new private trees, if they are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn doubt_cases(&self, cases: f64) -> Option<String> {
         let is_new = self.workload.has_private_trees() && self.workload.continued().is_none();
         let (noise, rounds) = (self.privacy.noise().filter(|_| is_new)?, self.workload.rounds());
-        let [negative, positive] = read_classes(first.body.split_last()?.1);
-        let (cases, epsilon) = (negative.min(positive), noise.epsilon_of(rounds));
         let needed = LEAST_SIGNAL * 2.0 * noise.multiplier / f64::from(rounds).sqrt();
         (cases < needed).then(|| {
             format!(
                 "all parties together have about {cases:.0} rows of the rarer class, but epsilon \
-                 {epsilon:.2} needs about {needed:.0}, so this model alone will probably be worse \
-                 than your own. To save the rest of the budget, cancel the job (quorate job cancel); \
-                 then use more months or parties, or sealed trees"
+                 {:.2} needs about {needed:.0}, so this model alone will probably be worse than your own",
+                noise.epsilon_of(rounds)
             )
         })
     }
