@@ -68,13 +68,13 @@ impl<'a> CsvRecord<'a> {
     }
 }
 
-/// Without blanks and the zero bytes that exports of fixed width leave.
+/// Without blanks, the zero bytes that exports of fixed width leave, and the apostrophe before a formula.
 fn trimmed(cell: &str) -> &str {
     let plain = |byte: Option<&u8>| byte.is_none_or(|byte| (0x21..0x7f).contains(byte));
     if plain(cell.as_bytes().first()) && plain(cell.as_bytes().last()) {
-        return cell;
+        return super::words::strip_apostrophe(cell);
     }
-    cell.trim_matches(|c: char| c.is_whitespace() || c == '\0')
+    super::words::strip_apostrophe(cell.trim_matches(|c: char| c.is_whitespace() || c == '\0'))
 }
 
 /// The start of a text, without a byte-order mark.

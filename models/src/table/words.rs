@@ -105,19 +105,21 @@ pub fn code_key(code: &str) -> String {
 pub fn spreadsheet_text(text: &str) -> Cow<'_, str> {
     let formula = match text.as_bytes() {
         [b'=' | b'@' | b'\t' | b'\r', ..] => true,
-        // Ids and telephone numbers begin so, too: they stay as they are, unless something in them is called.
-        [b'+' | b'-', ..] => calls(text),
+        // Numbers and telephone numbers begin so too, but have no name and no operator.
+        [b'+' | b'-', rest @ ..] => {
+            let is_active =
+                |byte: &u8| byte.is_ascii_alphabetic() || b"+-*/^&=<>|!\"".contains(byte);
+            rest.iter().any(is_active) && number(text).is_none()
+        }
         _ => false,
     };
     if formula { Cow::Owned(format!("'{text}")) } else { Cow::Borrowed(text) }
 }
 
-/// Whether a text would call a function, another sheet or a program if it were a formula.
-fn calls(text: &str) -> bool {
-    let before =
-        text.match_indices('(').filter_map(|(at, _)| text.get(..at)?.trim_end().chars().last());
-    text.contains(['|', '!'])
-        || before.into_iter().any(|c| c.is_alphanumeric() && !c.is_ascii_digit())
+/// Removes the apostrophe that [`spreadsheet_text`] has added.
+pub(super) fn strip_apostrophe(cell: &str) -> &str {
+    let text = cell.strip_prefix('\'');
+    text.filter(|text| matches!(spreadsheet_text(text), Cow::Owned(_))).unwrap_or(cell)
 }
 
 /// Numbers by size, then texts by code point.
@@ -271,13 +273,13 @@ mod tests {
 
     #[test]
     fn ids_stay_as_they_are_and_formulas_are_texts() {
-        for id in ["+254 712 345678", "+49 (0)30 12345", "-A17", "-12.5", "A-1"] {
+        for id in ["+254 712 345678", "+49 (0)30 12345", "-12.5", "-1,5 %", "-1e-7", "-", "A-1"] {
             assert_eq!(spreadsheet_text(id), id);
         }
-        for formula in
-            ["=1+1", "@SUM(A1)", "+HYPERLINK(\"http://x\")", "-2+3+cmd|' /C calc'!A0", "-SUM (A1)"]
-        {
+        let calls = ["@SUM(A1)", "+HYPERLINK(\"http://x\")", "-2+3+cmd|' /C calc'!A0", "-SUM (A1)"];
+        for formula in calls.into_iter().chain(["=1+1", "+A1", "-A17", "+1+1", "-$A$1"]) {
             assert_eq!(spreadsheet_text(formula), format!("'{formula}"));
+            assert_eq!(strip_apostrophe(&spreadsheet_text(formula)), formula);
         }
     }
 
