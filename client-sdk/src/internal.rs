@@ -9,7 +9,7 @@ pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::use_clipped_steps;
 pub use quorate_models::internal::write_beside;
-pub use quorate_models::internal::{AdaptEvent, AdaptInput, adapt};
+pub use quorate_models::internal::{AdaptEvent, AdaptInput, ChosenModel, MonthlyModels, adapt};
 pub use quorate_models::internal::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
     infer_schema_file,
@@ -24,6 +24,8 @@ pub use quorate_models::internal::{
     PaymentFile, PaymentRating, PaymentScore, PaymentsModel, PaymentsRequest, PaymentsSource,
     compare_in_clear, compare_scores, count_unscored, plan_payments,
 };
+pub use quorate_models::internal::{ScoredTable, ScoringInput, rank_columns, read_all_rows};
+pub use quorate_models::internal::{Trial, TrialBank, TrialGain};
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 

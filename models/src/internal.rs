@@ -6,13 +6,17 @@ pub use crate::job::payments::{PaymentsRequest, plan_payments};
 pub use crate::job::resolve::Services;
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
-pub use crate::learn::adapt::{AdaptEvent, AdaptInput, AdaptReport, adapt};
+pub use crate::learn::adapt::{
+    AdaptEvent, AdaptInput, AdaptReport, ChosenModel, MonthlyModels, adapt,
+};
 pub use crate::learn::blocks::RowBlocks;
-pub use crate::learn::compare::make_small_trees;
+pub use crate::learn::choice::regression::find_regression;
+pub use crate::learn::choice::trial::{Trial, TrialBank, TrialGain};
 pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
 pub use crate::learn::fit::{FittedBlocks, check_sharded};
 pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::presets::use_clipped_steps;
+pub use crate::learn::reasons::rank_columns;
 pub use crate::learn::scaling_check::find_scaling_fault;
 pub use crate::learn::shard_answers::answer_request;
 pub use crate::learn::table_read::read_all_rows;
@@ -33,6 +37,7 @@ pub use crate::schema_file::agreement::{JoinedSchemas, join_schema_files};
 pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::document::find_aimed_schema;
 pub use crate::schema_file::keys::LabelCheck;
+pub use crate::scored_table::{ScoredTable, ScoringInput};
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
 pub use crate::table::folder::list_table_files;

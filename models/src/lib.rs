@@ -20,6 +20,7 @@ pub mod result_file;
 #[path = "sample_jobs_tests.rs"]
 pub mod sample_jobs;
 pub mod schema_file;
+mod scored_table;
 pub mod scoring;
 mod scratch;
 pub mod table;

@@ -6,7 +6,7 @@ use crate::learn::LearnError;
 use crate::learn::data::{Dataset, UnusableValues};
 pub use crate::learn::units::MOST_LOST;
 use crate::learn::units::{doubt_units, is_mostly_lost};
-use crate::table::{OwnColumns, Table, name_key};
+use crate::table::{OwnColumns, Table};
 
 /// What to do about a column that loses much.
 pub const OTHERWISE: &str = "If the file uses different units or values than the job, declare them in a schema \
@@ -45,38 +45,11 @@ impl RowsToScore {
     }
 }
 
-/// Returns the size of each row's amount, which turns its score into an expected loss. Debits may be negative. `table` has the
-/// owner's names and units, the result has the model's unit, and `column` may be either name.
-///
-/// # Errors
-/// [`LearnError::Data`] with the line, if the column is absent or a cell holds no number.
-#[doc(hidden)]
-pub fn read_amounts(table: &Table, column: &str, own: &OwnColumns) -> Result<Vec<f64>, LearnError> {
-    let (own, is_same) = (own.for_table(table), |a: &str, b: &str| name_key(a) == name_key(b));
-    let renamed = own.rename.iter().find(|(own, job)| is_same(own, column) || is_same(job, column));
-    let (name, job) = renamed.map_or((column, column), |(own, job)| (own, job));
-    let unit = own.units.iter().find(|(name, _)| is_same(name, job)).map_or(1.0, |(_, unit)| *unit);
-    let numbers = table.numbers(table.position(name)?)?;
-    (0..table.rows()).map(|row| Ok((numbers.must(row)? * unit).abs())).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use quorate_protocols::workload::{Column, ColumnKind};
 
     use super::*;
-
-    #[test]
-    fn amounts_have_the_models_unit_under_either_name() {
-        let table = Table::parse(b"x,Cent\n1,-250\n".as_slice()).unwrap();
-        let own = OwnColumns {
-            rename: [("Cent".into(), "amount".into())].into(),
-            units: [("amount".into(), 0.01)].into(),
-            ..OwnColumns::default()
-        };
-        let amounts = ["amount", "Cent", "x"].map(|name| read_amounts(&table, name, &own).unwrap());
-        assert_eq!(amounts, [[2.5], [2.5], [1.0]]);
-    }
 
     #[test]
     fn rows_without_a_label_are_scored_with_the_lines_of_their_own_file() {

@@ -9,10 +9,11 @@ use arrow_schema::{DataType, Fields};
 use pyo3::buffer::PyBuffer;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
-use quorate_client::table::{Cell, LevelIndex, OwnColumns, ReadOptions, TableOrigin};
+use quorate_client::learn::LearnError;
+use quorate_client::table::{Cell, LevelIndex, OwnColumns, ReadOptions, Stamp, TableOrigin};
 use quorate_models::internal::wrap_batches;
 
-use crate::errors::misused;
+use crate::errors::{misused, warn};
 
 /// A table in memory, or in a file.
 #[pyclass(frozen, module = "quorate_client._core")]
@@ -117,6 +118,57 @@ impl Frame {
             found.is_some_and(|(table, at)| table.evidence(at).numbers > 0 && !table.has_dates(at))
         });
         names
+    }
+
+    /// Returns some columns under the names and texts of the party's schema file `own`: `texts` with nothing for an empty
+    /// cell, and `times` as microseconds since 1970 with the least integer for a gap.
+    #[expect(clippy::type_complexity, reason = "two lists of columns")]
+    fn read_columns(
+        &self,
+        py: Python<'_>,
+        own: Option<PathBuf>,
+        texts: Vec<String>,
+        times: Vec<String>,
+    ) -> PyResult<(Vec<Vec<Option<String>>>, Vec<Vec<i64>>)> {
+        let own = crate::scoring::read_schema(py, own)?;
+        let read = py.detach(|| {
+            let (used, target) = (
+                texts.iter().chain(&times).map(String::as_str).collect(),
+                own.file.adapted().target,
+            );
+            let options = allow_empty().keeping(&texts);
+            let (table, mut warnings) =
+                own.read_table(&self.origin, options, &target.unwrap_or_default(), Some(used))?;
+            warnings.extend_from_slice(table.notes());
+            let locate = |name| table.position(&own.name_in_job(&table, name));
+            let read_texts = |name| {
+                let at = locate(name)?;
+                let cells = (0..table.rows())
+                    .map(|row| Some(table.text(row, at).to_owned()).filter(|own| !own.is_empty()));
+                Ok(cells.collect())
+            };
+            let read_times = |name| {
+                let dates = table.dates(locate(name)?)?;
+                let count = |own: Stamp| {
+                    own.date.and_time(own.time.unwrap_or_default()).and_utc().timestamp_micros()
+                };
+                (0..table.rows()).map(|row| Ok(dates.get(row)?.map_or(i64::MIN, count))).collect()
+            };
+            let texts = texts
+                .iter()
+                .map(String::as_str)
+                .map(read_texts)
+                .collect::<Result<_, LearnError>>()?;
+            let times = times
+                .iter()
+                .map(String::as_str)
+                .map(read_times)
+                .collect::<Result<_, LearnError>>()?;
+            Ok::<_, LearnError>((texts, times, warnings))
+        });
+        let (texts, times, warnings) = read.map_err(|error| misused(py, error))?;
+        warn(py, warnings)?;
+        Ok((texts, times))
     }
 
     /// Returns the `classes` as the column `target` spells them, if it holds texts.

@@ -40,7 +40,7 @@ mod _core {
     #[pymodule_export]
     use super::rounds::PyRounds;
     #[pymodule_export]
-    use super::scoring::{Scorer, amounts, export, features, inputs, read_covers, reasons, save};
+    use super::scoring::{Scorer, export, features, inputs, read_covers, save};
     #[pymodule_export]
     use super::service::PyService;
     #[pymodule_export]

@@ -4,49 +4,57 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
-use quorate_client::internal::{AdaptEvent, AdaptInput, SavedModel, adapt, save_model};
+use quorate_client::internal::{
+    AdaptEvent, AdaptInput, SavedModel, ScoredTable, ScoringInput, adapt, save_model,
+};
 use quorate_client::learn::LearnError;
 use quorate_client::learn::boost::{self, OwnCovers};
 use quorate_client::learn::data::{Dataset, Hints};
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::features::Design;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::reasons::Reasons;
+use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::party::DataSource;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::SchemaDocument;
-use quorate_client::scoring::{RowsToScore, read_amounts};
-use quorate_client::table::{ReadOptions, Table, TableOrigin};
+use quorate_client::scoring::RowsToScore;
+use quorate_client::table::{OwnColumns, ReadOptions, TableOrigin};
 use quorate_protocols::workload::{BoostSpec, Schema};
 use serde_json::Value;
 
 use crate::errors::{misused, of_any, of_worse_model, warn};
 use crate::frames::{Frame, allow_empty};
 
-/// The rows of a frame as a model reads them; `own` is the party's schema file. Its owner is warned of what does not fit.
-fn rows(py: Python<'_>, schema: &Schema, frame: &Frame, own: Option<PathBuf>) -> PyResult<Dataset> {
-    Ok(read_frame(py, schema, frame, own)?.1)
+/// Returns the rows of a frame as a model reads them. Its owner is warned of what does not fit.
+fn rows(py: Python<'_>, schema: &Schema, frame: &Frame) -> PyResult<Dataset> {
+    let (origin, used) =
+        (TableOrigin::from(frame), schema.columns.iter().map(|own| own.name.as_str()).collect());
+    let read = py.detach(|| {
+        let (mut table, _) = SchemaDocument::default().read_table(
+            &origin,
+            allow_empty(),
+            &schema.target,
+            Some(used),
+        )?;
+        RowsToScore::read(&mut table, schema, &OwnColumns::default())
+    });
+    let RowsToScore { data, warnings, .. } = read.map_err(|error| misused(py, error))?;
+    warn(py, warnings)?;
+    Ok(data)
 }
 
-/// Returns the frame as a table with the model's column names, and its [`rows`].
-fn read_frame(
-    py: Python<'_>,
-    schema: &Schema,
-    frame: &Frame,
-    own: Option<PathBuf>,
-) -> PyResult<(Table, Dataset)> {
-    let origin = TableOrigin::from(frame);
-    let read = py.detach(|| {
-        let own = own.map(|file| SchemaDocument::read(&file)).transpose()?.unwrap_or_default();
-        let used = schema.columns.iter().map(|column| column.name.as_str());
-        let options = allow_empty().using(used, &own.file.own());
-        let mut table = origin.read(&own.declare_zones(options))?;
-        let read = RowsToScore::read(&mut table, schema, &own.file.own());
-        read.map(|read| (table, read))
-    });
-    let (table, RowsToScore { data, warnings, .. }) = read.map_err(|error| misused(py, error))?;
-    warn(py, warnings)?;
-    Ok((table, data))
+/// Reads a party's schema file, if it has one.
+pub(crate) fn read_schema(py: Python<'_>, file: Option<PathBuf>) -> PyResult<SchemaDocument> {
+    let read = file.map(|file| SchemaDocument::read(&file)).transpose();
+    Ok(read.map_err(|error| misused(py, error))?.unwrap_or_default())
+}
+
+fn to_bytes<'py, 'a>(
+    py: Python<'py>,
+    values: impl Iterator<Item = &'a f64>,
+) -> Bound<'py, PyBytes> {
+    PyBytes::new(py, &Vec::from_iter(values.flat_map(|value| value.to_le_bytes())))
 }
 
 fn parse_covers(py: Python<'_>, covers: Option<&str>) -> PyResult<Option<OwnCovers>> {
@@ -55,14 +63,45 @@ fn parse_covers(py: Python<'_>, covers: Option<&str>) -> PyResult<Option<OwnCove
 
 /// A model that has been parsed once, to score many small batches.
 #[pyclass(frozen, module = "quorate_client._core")]
-pub(crate) struct Scorer(ModelFile);
+pub(crate) struct Scorer {
+    model: ModelDocument,
+    covers: Option<OwnCovers>,
+}
+
+impl Scorer {
+    /// Scores a frame; `own` is the party's schema file. Its owner is warned of what does not fit.
+    fn score(
+        &self,
+        py: Python<'_>,
+        frame: &Frame,
+        own: Option<PathBuf>,
+        amount: Option<&str>,
+    ) -> PyResult<ScoredTable> {
+        let (origin, schema) = (&frame.into(), &read_schema(py, own)?);
+        let input = ScoringInput {
+            origin,
+            options: allow_empty(),
+            schema,
+            id: None,
+            amount,
+            reads_all: false,
+        };
+        let mut scored = py
+            .detach(|| ScoredTable::read(&self.model, input))
+            .map_err(|error| misused(py, error))?;
+        warn(py, std::mem::take(&mut scored.warnings))?;
+        Ok(scored)
+    }
+}
 
 #[pymethods]
 impl Scorer {
-    /// Parses the text of a model's file.
+    /// Parses the texts of a model's file and of its covers.
     #[new]
-    fn new(py: Python<'_>, model: &str) -> PyResult<Self> {
-        serde_json::from_str(model).map(Self).map_err(|error| misused(py, error))
+    #[pyo3(signature = (model, covers=None))]
+    fn new(py: Python<'_>, model: &str, covers: Option<&str>) -> PyResult<Self> {
+        let model = serde_json::from_str(model).map_err(|error| misused(py, error))?;
+        Ok(Self { model, covers: parse_covers(py, covers)? })
     }
 
     /// Returns a value for each class of each row, as 64-bit floats.
@@ -73,10 +112,45 @@ impl Scorer {
         frame: &Frame,
         own: Option<PathBuf>,
     ) -> PyResult<Bound<'py, PyBytes>> {
-        let data = rows(py, self.0.schema().map_err(|error| misused(py, error))?, frame, own)?;
-        let found = py.detach(|| self.0.scores(&data)).map_err(|error| misused(py, error))?;
-        let bytes: Vec<u8> = found.iter().flatten().flat_map(|value| value.to_le_bytes()).collect();
-        Ok(PyBytes::new(py, &bytes))
+        Ok(to_bytes(py, self.score(py, frame, own, None)?.scores.iter().flatten()))
+    }
+
+    /// Returns the positions of the alerts. `choice` has a precision, a number or a share.
+    fn alerts(
+        &self,
+        py: Python<'_>,
+        frame: &Frame,
+        own: Option<PathBuf>,
+        choice: (Option<f64>, Option<u64>, Option<f64>),
+        amount: Option<&str>,
+    ) -> PyResult<Vec<usize>> {
+        let choices = [
+            choice.0.map(AlertChoice::Precision),
+            choice.1.map(AlertChoice::Count),
+            choice.2.map(AlertChoice::Share),
+        ];
+        let (scored, choices) =
+            (self.score(py, frame, own, amount)?, Vec::from_iter(choices.into_iter().flatten()));
+        scored.choose_alerts(&self.model, &choices).map_err(|error| misused(py, error))
+    }
+
+    /// Returns the features, their contributions to each row as 64-bit floats, and each row's `count` largest as a text.
+    fn explain<'py>(
+        &self,
+        py: Python<'py>,
+        frame: &Frame,
+        own: Option<PathBuf>,
+        count: usize,
+    ) -> PyResult<(Vec<String>, Bound<'py, PyBytes>, Vec<String>)> {
+        let mut scored = self.score(py, frame, own, None)?;
+        let rows = Vec::from_iter(0..scored.scores.len());
+        let found = py.detach(|| scored.explain(&self.model, self.covers.as_ref(), &rows));
+        let found = found.map_err(|error| misused(py, error))?;
+        let texts = rows
+            .into_iter()
+            .map(|row| found.describe_with_values(row, count, &scored.table, row))
+            .collect();
+        Ok((found.features, to_bytes(py, found.rows.iter().flatten()), texts))
     }
 
     /// Adapts the model to a party's table, and returns the text of the new model and of the report. `columns` are the own columns
@@ -90,18 +164,17 @@ impl Scorer {
         columns: [Vec<String>; 3],
     ) -> PyResult<(String, String)> {
         let [categorical, ignored, kept] = columns;
-        let schema = own.map(|file| SchemaDocument::read(&file)).transpose();
         let input = AdaptInput {
             table: table.into(),
             validation: validation.map(Into::into),
             options: ReadOptions::default(),
-            schema: schema.map_err(|error| misused(py, error))?.unwrap_or_default(),
+            schema: read_schema(py, own)?,
             hints: Hints { categorical, ignored },
             kept,
         };
         let mut warnings = Vec::new();
         let found = py.detach(|| {
-            let (model, report) = adapt(&self.0, &input, &mut |event| match event {
+            let (model, report) = adapt(&self.model, &input, &mut |event| match event {
                 AdaptEvent::Warning(text) => warnings.push(text),
                 AdaptEvent::Step(text) => say_step(text),
             })?;
@@ -120,51 +193,6 @@ fn say_step(text: &str) {
     let _ = Python::attach(|py| {
         py.import("sys")?.getattr("stderr")?.call_method1("write", (format!("{text}\n"),)).map(drop)
     });
-}
-
-/// Returns the amount at stake in each row.
-#[pyfunction]
-pub(crate) fn amounts(
-    py: Python<'_>,
-    frame: &Frame,
-    column: &str,
-    own: Option<PathBuf>,
-) -> PyResult<Vec<f64>> {
-    let origin = TableOrigin::from(frame);
-    let read = py.detach(|| {
-        let own = own.map(|file| SchemaDocument::read(&file)).transpose()?.unwrap_or_default();
-        read_amounts(&origin.read(&allow_empty())?, column, &own.file.own())
-    });
-    read.map_err(|error| misused(py, error))
-}
-
-/// How much each feature moved the score of each row, as JSON: `features`, `rows`, and the `count` largest as `texts`.
-#[pyfunction]
-#[pyo3(signature = (model, frame, count, own=None, covers=None))]
-pub(crate) fn reasons(
-    py: Python<'_>,
-    model: &str,
-    frame: &Frame,
-    count: usize,
-    own: Option<PathBuf>,
-    covers: Option<&str>,
-) -> PyResult<String> {
-    let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
-    let schema = file.schema().map_err(|error| misused(py, error))?;
-    let (mut table, data) = read_frame(py, schema, frame, own)?;
-    // Otherwise each reason would scan its column of timestamps again.
-    table.add_derived_columns(&schema.columns);
-    let covers = parse_covers(py, covers)?;
-    let found = py.detach(|| match covers {
-        Some(covers) => covers.explain(&file, &data),
-        None => Reasons::new(&file, &data),
-    });
-    let found = found.map_err(|error| misused(py, error))?;
-    let texts: Vec<String> = (0..found.rows.len())
-        .map(|row| found.describe_with_values(row, count, &table, row))
-        .collect();
-    Ok(serde_json::json!({ "features": found.features, "rows": found.rows, "texts": texts })
-        .to_string())
 }
 
 /// A model as a file of another system, and what that file reads, as JSON; the model is its file's text.
@@ -212,7 +240,7 @@ pub(crate) fn save(
                 if let Some(own) = own {
                     let own = SchemaDocument::read(&own)?;
                     source.own = own.file.own();
-                    source.options = own.declare_zones(source.options.clone());
+                    source.options = own.declare_columns(own.declare_zones(source.options.clone()));
                 }
                 save_model(&path, (&file, text.as_bytes()), (&source, party))
             });
@@ -246,7 +274,7 @@ pub(crate) fn inputs<'py>(
 ) -> PyResult<Bound<'py, PyBytes>> {
     let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
     let spec = file.workload.train().ok_or_else(|| misused(py, "this model has no weights"))?;
-    let data = rows(py, &spec.schema, frame, None)?;
+    let data = rows(py, &spec.schema, frame)?;
     let design = Design::new(spec, &file.state, &data).map_err(|error| misused(py, error))?;
     let mut bytes = Vec::with_capacity(8 * design.rows * design.features);
     for row in 0..design.rows {
@@ -266,7 +294,7 @@ pub(crate) fn features<'py>(
     frame: &Frame,
 ) -> PyResult<Bound<'py, PyBytes>> {
     let spec: BoostSpec = serde_json::from_str(spec).map_err(|error| misused(py, error))?;
-    let data = rows(py, &spec.schema, frame, None)?;
+    let data = rows(py, &spec.schema, frame)?;
     let found = boost::features(&spec, &data);
     let bytes: Vec<u8> = found.iter().flat_map(|value| value.to_le_bytes()).collect();
     Ok(PyBytes::new(py, &bytes))

@@ -91,3 +91,14 @@ def test_columns_that_would_mislead_are_named(joint):
         joint.adapt(rows.assign(chargeback=rows["fraud"]))
     with pytest.raises(quorate.Error, match="the joint model reads column amount"):
         joint.adapt(rows, ignore="amount")
+
+
+def test_a_model_predicts_as_scikit_learn_does_and_warns_of_a_used_stream(joint):
+    rows = payments(5, 300)
+    chances = joint.predict_proba(rows)
+    assert (chances == joint.scores(rows)).all()
+    assert joint.predict(rows).tolist() == (chances[:, 1] > 0.5).astype(int).tolist()
+    stream = pa.Table.from_pandas(rows).to_reader(7)
+    joint.scores(stream)
+    with pytest.warns(UserWarning, match="can be read only once"):
+        assert len(joint.alerts(stream, number=3)) == 0

@@ -82,13 +82,18 @@ def test_no_row_sees_a_label_of_its_own_period_or_a_later_one(q, tmp_path):
         quorate.look_up_risk(tables + tables, later, time="time")
 
 
-def test_keys_and_times_mean_the_same_in_every_library(q):
+def test_keys_and_times_mean_the_same_in_every_library(q, tmp_path):
     zoned = frauds(" 007", "2026-02-01 00:30+01:00")
     banks = [frauds(7.0, "2026-01-05"), zoned, pl.from_pandas(frauds(7, "2026-01-31"))]
     table = count(q, "2026-01", banks, label_days=0)
     later = {"terminal": ["7", 8, None], "time": np.full(3, np.datetime64("2026-02-01"))}
     found = quorate.look_up_risk([table], later, time="time")
     np.testing.assert_equal((found / 100).round(), [3, 0, np.nan])
+    (tmp_path / "later.csv").write_text("Terminal ID,Zeit\n007,01.02.2026 09:00\n7,31.01.2026\n")
+    (tmp_path / "own.toml").write_text('columns = []\nrename."Terminal ID" = "terminal"\n')
+    own = {"time": "Zeit", "schema": tmp_path / "own.toml"}
+    found = quorate.look_up_risk([table], tmp_path / "later.csv", **own)
+    np.testing.assert_equal((found / 100).round(), [3, np.nan])
     assert 0.3 < table.cells[table.cells < 100].std() < 3
 
 

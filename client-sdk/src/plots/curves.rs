@@ -13,6 +13,11 @@ const RIGHT: f64 = 92.0;
 const NAME_STEP: f64 = 13.0;
 const NUMBER_STEP: f64 = 38.0;
 
+/// Rounds to six digits, which removes the residue of a sum of steps.
+fn shorten(value: f64) -> f64 {
+    format!("{value:.5e}").parse().unwrap_or(value)
+}
+
 /// A plot of several curves.
 pub struct Plot<'a> {
     /// Unique name in the page.
@@ -56,6 +61,26 @@ impl Plot<'_> {
         let mut numbers: Vec<f64> = all().map(|(x, _)| *x).collect();
         numbers.sort_by(f64::total_cmp);
         numbers.dedup();
+        self.draw_on(f, &axis, numbers, |value| format!("{value:.2}"))
+    }
+
+    /// Draws shares against shares. Both axes begin at 0, and have the same round ticks.
+    pub(super) fn draw_shares(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let all = self.curves.iter().flat_map(|curve| self.points(curve));
+        let Some(axis) = Axis::over(all.flat_map(|(x, y)| [*x, y.mean]), true) else {
+            return nothing(f, self.title);
+        };
+        self.draw_on(f, &axis, axis.ticks().collect(), |value| shorten(value).to_string())
+    }
+
+    /// Draws the curves with the horizontal ticks `numbers`.
+    fn draw_on(
+        &self,
+        f: &mut fmt::Formatter<'_>,
+        axis: &Axis,
+        numbers: Vec<f64>,
+        show: fn(f64) -> String,
+    ) -> fmt::Result {
         let first = numbers.first().map_or(0.0, |x| self.along(*x));
         let last = numbers.last().map_or(0.0, |x| self.along(*x));
         let (start, end) = (LEFT + 12.0, WIDTH - RIGHT);
@@ -64,10 +89,10 @@ impl Plot<'_> {
             start + share * (end - start)
         };
         open(f, self.id, self.title, self.description)?;
-        axis.grid(f, end, |value| format!("{value:.2}"))?;
+        axis.grid(f, end, show)?;
         let mut free = f64::NEG_INFINITY;
         for x in numbers {
-            let at = place(x);
+            let (at, x) = (place(x), shorten(x));
             if at >= free {
                 let below = HEIGHT - BOTTOM;
                 write!(
@@ -87,9 +112,9 @@ impl Plot<'_> {
             Escaped(self.x_name),
         )?;
         for (number, curve) in self.curves.iter().enumerate() {
-            self.curve(f, number, curve, &axis, &place)?;
+            self.curve(f, number, curve, axis, &place)?;
         }
-        self.names(f, &axis, end)?;
+        self.names(f, axis, end)?;
         f.write_str("</svg>")
     }
 
@@ -110,7 +135,7 @@ impl Plot<'_> {
             write!(f, "<path class=\"c{number} curve\" d=\"{path}\"/>")?;
         }
         for (x, y) in self.points(curve) {
-            let (at, bar) = (place(*x), y.whisker());
+            let (at, bar, x) = (place(*x), y.whisker(), shorten(*x));
             if bar > 0.0 {
                 write!(
                     f,

@@ -6,7 +6,7 @@ pub mod svg;
 
 use core::fmt;
 
-pub use model::ModelPlots;
+pub use model::{ModelPlots, list_gains};
 use quorate_protocols::text::Escaped;
 use serde::Serialize;
 

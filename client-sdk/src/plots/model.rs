@@ -6,6 +6,8 @@ use super::curves::Plot;
 use super::svg::{BarPart, SvgChart};
 use super::{Curve, Escaped, MeanAndDeviation};
 use crate::api::Evaluation;
+use crate::learn::LearnError;
+use crate::learn::model_file::ModelFile;
 
 /// The most columns that the page shows.
 const COLUMNS: usize = 10;
@@ -21,16 +23,22 @@ pub struct ModelPlots {
     pub evaluation: Option<Evaluation>,
     /// Columns with their shares, the most important first.
     pub importance: Vec<(String, f64)>,
-    /// Whether these are shares of the splits, because the model has no gains.
-    pub counts_splits: bool,
+    /// Whether these are shares of the contributions on the banks' rows, and not of the gain.
+    pub counts_contributions: bool,
+    /// What the figures say, in words.
+    pub verdict: String,
 }
 
-/// Returns a curve whose x is rounded, because the axis prints it.
+/// Returns the columns with their shares of the gain. Sealed trees have none, and noise decides too many of their splits to count those.
+///
+/// # Errors
+/// As [`ModelFile::importance`].
+pub fn list_gains(model: &ModelFile) -> Result<Vec<(String, f64)>, LearnError> {
+    if model.workload.is_sealed() { Ok(Vec::new()) } else { model.importance() }
+}
+
 fn make_curve(name: &str, points: impl IntoIterator<Item = (f64, f64)>) -> Curve {
-    let point = |(x, mean): (f64, f64)| {
-        let unit = if x < 0.1 { 10f64.powf(1.0 - x.max(1e-6).log10().floor()) } else { 100.0 };
-        ((x * unit).round() / unit, MeanAndDeviation { mean, deviation: 0.0 })
-    };
+    let point = |(x, mean)| (x, MeanAndDeviation { mean, deviation: 0.0 });
     Curve { name: name.to_owned(), points: points.into_iter().map(point).collect() }
 }
 
@@ -71,7 +79,8 @@ impl ModelPlots {
     }
 
     fn draw_importance(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let basis = if self.counts_splits { "splits" } else { "gain" };
+        let basis =
+            if self.counts_contributions { "contributions on the banks' rows" } else { "gain" };
         write!(f, "<h3>The columns that matter, by their share of the {basis}</h3><table><tbody>")?;
         let most = self.importance.first().map_or(1.0, |(_, share)| *share);
         for (column, share) in self.importance.iter().take(COLUMNS) {
@@ -99,27 +108,31 @@ fn draw_precision(f: &mut fmt::Formatter<'_>, known: &Evaluation) -> fmt::Result
             make_curve("model", points),
         ],
     }
-    .draw(f)
+    .draw_shares(f)
 }
 
 fn draw_calibration(f: &mut fmt::Formatter<'_>, known: &Evaluation) -> fmt::Result {
     let bins = || known.calibration.iter();
+    let most = bins().map(|bin| bin.predicted.max(bin.observed)).fold(0.0, f64::max);
     Plot {
         id: "calibration",
         title: "Calibration: the observed share of cases",
         description: "Rows with similar scores, and the share of cases among them.",
         x_name: "predicted probability",
-        logarithmic: true,
+        logarithmic: false,
         curves: &[
-            make_curve("ideal", bins().map(|bin| (bin.predicted, bin.predicted))),
+            make_curve("ideal", [(0.0, 0.0), (most, most)]),
             make_curve("model", bins().map(|bin| (bin.predicted, bin.observed))),
         ],
     }
-    .draw(f)
+    .draw_shares(f)
 }
 
 impl fmt::Display for ModelPlots {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.verdict.is_empty() {
+            write!(f, "<p>{}</p>", Escaped(&self.verdict))?;
+        }
         f.write_str("<div class=\"plots\">")?;
         if !self.banks.is_empty() {
             frame(f, |f| self.draw_gains(f))?;
@@ -132,5 +145,29 @@ impl fmt::Display for ModelPlots {
             frame(f, |f| self.draw_importance(f))?;
         }
         f.write_str("</div>")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::learn::held_out::CalibrationBin;
+
+    #[test]
+    fn calibration_has_round_ticks_and_a_straight_diagonal() {
+        let bin = |(predicted, observed)| CalibrationBin { predicted, observed, rows: 50 };
+        let calibration = [(0.0013, 0.0), (0.021, 0.017), (0.37, 0.4)].map(bin).into();
+        let known = Evaluation { calibration, ..Evaluation::default() };
+        let plot = fmt::from_fn(|f| draw_calibration(f, &known)).to_string();
+        for anchor in ["middle", "end"] {
+            let texts = plot
+                .split("</text>")
+                .filter_map(|text| text.rsplit_once(&format!("\"{anchor}\">")));
+            assert_eq!(
+                Vec::from_iter(texts.map(|text| text.1).take(5)),
+                ["0", "0.1", "0.2", "0.3", "0.4"]
+            );
+        }
+        assert!(plot.contains("d=\"M76.0 194.0L548.0 20.0\""), "{plot}");
     }
 }

@@ -75,7 +75,7 @@ impl Axis {
         HEIGHT - BOTTOM - share * (HEIGHT - BOTTOM - TOP)
     }
 
-    fn ticks(&self) -> impl Iterator<Item = f64> + '_ {
+    pub(super) fn ticks(&self) -> impl Iterator<Item = f64> + '_ {
         (0..=12)
             .map(|i| self.low + f64::from(i) * self.step)
             .take_while(|tick| *tick <= self.high + self.step / 2.0)

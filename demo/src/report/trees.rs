@@ -102,7 +102,7 @@ impl TreeFigures {
         .draw(f)?;
         f.write_str(
             "</figure><figure><h3>Importance</h3><table><thead><tr><th scope=\"col\">column</th>\
-             <th scope=\"col\" class=\"n\">share of the gain (sealed trees: of the splits)</th></tr></thead><tbody>",
+             <th scope=\"col\" class=\"n\">share of the contributions on held-out rows</th></tr></thead><tbody>",
         )?;
         for (column, share) in self.importance.iter().take(COLUMNS) {
             write!(

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use quorate_client::api::FrozenRound;
-use quorate_client::learn::boost::{importance, to_xgboost};
+use quorate_client::internal::rank_columns;
+use quorate_client::learn::boost::to_xgboost;
 use quorate_client::learn::metrics::Metrics;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
 use quorate_client::learn::pooled::export_model_json;
@@ -118,12 +119,12 @@ impl<'a> Verdict<'a> {
 
     /// What the page of boosted trees shows beside.
     fn trees(&self, noise: Vec<Curve>) -> anyhow::Result<Option<TreeFigures>> {
-        let Workload::Boost(spec) = &self.followed.manifest().workload else { return Ok(None) };
+        let Workload::Boost(_) = &self.followed.manifest().workload else { return Ok(None) };
         let (test, two) = (&self.prepared.test, self.prepared.schema.classes.len() == 2);
         let scores = self.model_file(&[]).scores(test)?;
         let chances = scores.iter().filter_map(|scores| scores.get(1).copied().filter(|_| two));
         let rows = chances.zip(test.labels.iter().map(|label| *label == 1)).collect();
-        let importance = importance(spec, self.followed.state())?;
+        let importance = rank_columns(&self.model_file(&[]), None, test);
         let figures = TreeFigures::new(importance, rows, noise);
         Ok(Some(figures.with_own_aucs(self.own_aucs.clone(), self.metric)))
     }

@@ -76,26 +76,32 @@ pub fn compare(
     data: &Dataset,
     party: &str,
 ) -> Result<Option<JointAndOwn>, LearnError> {
-    // The figures are of classes.
-    let learner = learner(workload).filter(|_| workload.real_target().is_none());
-    let Some(learner) = learner else { return Ok(None) };
-    let data = &*data.counted();
-    let Some(HeldOutParts { seen, held_out, own }) = learner.apart(state, data, party)? else {
-        return Ok(None);
-    };
+    let Some(learner) = learner(workload) else { return Ok(None) };
+    let parts = learner.apart(state, &data.counted(), party)?;
+    parts.map_or(Ok(None), |parts| compare_classes(workload, code, state, &parts))
+}
+
+/// Implements [`compare`] for any two parts of a party's rows.
+pub(super) fn compare_classes(
+    workload: &Workload,
+    code: &FixedPoint,
+    state: &ModelState,
+    parts: &HeldOutParts,
+) -> Result<Option<JointAndOwn>, LearnError> {
+    let HeldOutParts { seen, held_out, own } = parts;
     let (labels, schema) = (&held_out.labels, workload.schema().ok_or(LearnError::State)?);
     let positives = labels.iter().filter(|label| **label == 1).count();
     let is_binary = schema.classes.len() == 2;
     let rarer = if is_binary { positives.min(labels.len() - positives) } else { labels.len() };
-    if rarer < LEAST_ROWS || seen.rows < LEAST_ROWS {
+    if workload.real_target().is_some() || rarer < LEAST_ROWS || seen.rows < LEAST_ROWS {
         return Ok(None);
     }
     let standing = |workload: &Workload, state: &ModelState| {
-        let chances = leanings(workload, code, state, &held_out)?;
-        Ok::<_, LearnError>(ModelQuality::measure(&chances, (&held_out, schema)))
+        let chances = leanings(workload, code, state, held_out)?;
+        Ok::<_, LearnError>(ModelQuality::measure(&chances, (held_out, schema)))
     };
     let joint = standing(workload, state)?;
-    let own = standing(&own, &alone(&own, code, &seen)?)?;
+    let own = standing(own, &alone(own, code, seen)?)?;
     let positives = is_binary.then_some(positives);
     Ok(Some(JointAndOwn { rows: labels.len(), positives, joint, own }))
 }
@@ -123,23 +129,30 @@ pub fn compare_errors(
     data: &Dataset,
     party: &str,
 ) -> Result<Option<JointAndOwnErrors>, LearnError> {
-    let (Some(learner), Some(target), Some(schema)) =
-        (learner(workload), workload.real_target(), workload.schema())
-    else {
-        return Ok(None);
-    };
+    let Some(learner) = learner(workload) else { return Ok(None) };
     let parts = learner.apart(state, &data.counted(), party)?;
-    let Some(HeldOutParts { seen, held_out, own }) =
-        parts.filter(|parts| parts.seen.rows.min(parts.held_out.rows) >= LEAST_ROWS)
+    parts.map_or(Ok(None), |parts| compare_numbers(workload, code, state, &parts))
+}
+
+/// Implements [`compare_errors`] for any two parts of a party's rows.
+pub(super) fn compare_numbers(
+    workload: &Workload,
+    code: &FixedPoint,
+    state: &ModelState,
+    parts: &HeldOutParts,
+) -> Result<Option<JointAndOwnErrors>, LearnError> {
+    let HeldOutParts { seen, held_out, own } = parts;
+    let (Some(target), Some(schema), LEAST_ROWS..) =
+        (workload.real_target(), workload.schema(), seen.rows.min(held_out.rows))
     else {
         return Ok(None);
     };
     let measure = |workload: &Workload, state: &ModelState| {
-        let scores = leanings(workload, code, state, &held_out)?;
-        Ok::<_, LearnError>(measure_rmse(&scores, (&held_out, schema), target))
+        let scores = leanings(workload, code, state, held_out)?;
+        Ok::<_, LearnError>(measure_rmse(&scores, (held_out, schema), target))
     };
     let (joint_rmse, own_rmse) =
-        (measure(workload, state)?, measure(&own, &alone(&own, code, &seen)?)?);
+        (measure(workload, state)?, measure(own, &alone(own, code, seen)?)?);
     Ok(Some(JointAndOwnErrors { rows: held_out.rows, joint_rmse, own_rmse }))
 }
 
@@ -232,20 +245,21 @@ impl ModelQuality {
     }
 }
 
-/// Returns a training of small trees on the rows that `workload` reads, which a party can run alone.
-///
-/// # Errors
-/// [`LearnError::State`] when the job takes no table.
-#[doc(hidden)]
-pub fn make_small_trees(workload: &Workload) -> Result<Workload, LearnError> {
-    Ok(Workload::Boost(BoostSpec {
-        real: workload.real_target().copied(),
-        trees: 25,
-        depth: 3,
-        learning_rate: 0.2,
-        l2: 5.0,
-        ..BoostSpec::default_for(workload.schema().ok_or(LearnError::State)?.clone())
-    }))
+/// Returns the training of a party on its own, with the settings of a joint model.
+pub(super) fn make_own_training(
+    workload: &Workload,
+    state: &ModelState,
+) -> Result<Workload, LearnError> {
+    let Workload::Boost(spec) = workload else {
+        return Ok(Workload::Train(workload.train().ok_or(LearnError::State)?.clone()));
+    };
+    // As many trees as the joint model has, which may have ended early.
+    let grown = super::boost::trees(state)?.chosen(spec).len() / spec.outputs();
+    let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
+    let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
+    // A party on its own needs no sealing, and would search all thresholds.
+    let own = if own.is_private() { own.with_exact_defaults() } else { own };
+    Ok(Workload::Boost(if own.is_sealed() { own.into_exact() } else { own }))
 }
 
 // The names in released versions.

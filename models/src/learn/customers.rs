@@ -54,6 +54,16 @@ impl Customers {
         all
     }
 
+    /// Returns for each of so many rows a random number that only the rows of its customer share.
+    pub(super) fn number_rows(&self, rows: usize) -> Vec<u64> {
+        let mut numbers = vec![0; rows];
+        for (own, customer) in self.rows.iter().zip(0u64..) {
+            let number = key(&[&customer.to_le_bytes()]);
+            own.iter().for_each(|row| numbers[*row] = number);
+        }
+        numbers
+    }
+
     /// Leaves one of the rows of each customer that count.
     ///
     /// Counts are whole numbers. Fractions of a row would be rounded, and could move every cell that

@@ -618,6 +618,11 @@ impl RangeSearch<'_> {
             return Err(table.at(row, position, what));
         }
         let column = table.numbers(position)?;
+        let may_be_times = self.range == RangeRequest::Sent && !is_kept && !is_number;
+        if may_be_times && crate::table::window::read_unix_days(table, position).is_some() {
+            let why = "it seems to hold times since 1970, which later rows exceed; if it holds amounts, declare it numeric";
+            return Ok(Err((OmissionCause::Dates, why.to_owned())));
+        }
         if let Some(why) = self.running(position, &column).filter(|_| !is_kept && !is_number) {
             return Ok(Err((OmissionCause::RowKey, why.to_owned())));
         }

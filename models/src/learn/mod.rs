@@ -11,6 +11,7 @@ pub(crate) mod adapt;
 pub mod audit;
 pub(crate) mod blocks;
 pub mod boost;
+pub(crate) mod choice;
 pub mod compare;
 pub mod continued;
 pub mod counts;

@@ -1,10 +1,14 @@
 //! Why a row has its score: how much each feature moved it.
 
 use super::LearnError;
+use super::boost::OwnCovers;
 use super::data::Dataset;
 use super::learner::learner;
 use super::model_file::ModelFile;
 use crate::table::Table;
+
+/// Rows by which columns are ranked.
+pub(crate) const RANKED_ROWS: usize = 400;
 
 /// How much features moved the scores of some rows, in log-odds; where the target is a number in its unit.
 pub struct Reasons {
@@ -24,6 +28,15 @@ impl Reasons {
     pub fn new(model: &ModelFile, data: &Dataset) -> Result<Self, LearnError> {
         let learner = learner(&model.workload).ok_or(LearnError::State)?;
         learner.reasons(model.now(), data)
+    }
+
+    /// As [`Reasons::new`], relative to a party's own rows if it has `covers`.
+    pub(crate) fn with_covers(
+        model: &ModelFile,
+        covers: Option<&OwnCovers>,
+        data: &Dataset,
+    ) -> Result<Self, LearnError> {
+        covers.map_or_else(|| Self::new(model, data), |covers| covers.explain(model, data))
     }
 
     /// The `count` columns that moved a row's score most, as text; levels of one column count together.
@@ -48,7 +61,8 @@ impl Reasons {
         })
     }
 
-    fn describe(&self, row: usize, count: usize, suffix: impl Fn(&str) -> String) -> String {
+    /// Returns what each column, with all its levels, adds to a row's score.
+    fn sum_columns(&self, row: usize) -> Vec<(&str, f64)> {
         let mut columns: Vec<(&str, f64)> = Vec::new();
         let moved = self.rows.get(row).into_iter().flatten();
         for (name, value) in self.features.iter().zip(moved) {
@@ -58,11 +72,53 @@ impl Reasons {
                 None => columns.push((column, *value)),
             }
         }
+        columns
+    }
+
+    fn describe(&self, row: usize, count: usize, suffix: impl Fn(&str) -> String) -> String {
+        let mut columns = self.sum_columns(row);
         columns.sort_by(|a, b| b.1.abs().total_cmp(&a.1.abs()));
         let shown = columns.iter().take(count).filter(|(_, value)| value.abs() >= 0.005);
         let shown = shown.map(|&(column, value)| format!("{column} {value:+.2}{}", suffix(column)));
         shown.collect::<Vec<_>>().join("; ")
     }
+}
+
+/// Returns a few of the rows that count. Of two classes, each gets half of the places.
+pub(crate) fn sample_ranked_rows(data: &Dataset, is_binary: bool, most: usize) -> Dataset {
+    let counted = (0..data.rows).filter(|row| data.is_counted(*row));
+    let groups: (Vec<usize>, Vec<usize>) =
+        counted.partition(|row| is_binary && data.labels[*row] == 1);
+    let thin = |rows: Vec<usize>| {
+        let step = rows.len().div_ceil(most.div_ceil(2)).max(1);
+        rows.into_iter().step_by(step)
+    };
+    data.select(&Vec::from_iter(thin(groups.0).chain(thin(groups.1))))
+}
+
+/// Returns each column's share of the contributions to the scores of labelled rows, the largest first.
+/// A model without reasons has none. The shares describe these rows, so they belong in no shared file.
+#[doc(hidden)]
+#[must_use]
+pub fn rank_columns(
+    model: &ModelFile,
+    covers: Option<&OwnCovers>,
+    data: &Dataset,
+) -> Vec<(String, f64)> {
+    let is_binary = model.schema().is_ok_and(|schema| schema.classes.len() == 2);
+    let sample = sample_ranked_rows(data, is_binary, RANKED_ROWS);
+    let Ok(reasons) = Reasons::with_covers(model, covers, &sample) else { return Vec::new() };
+    let rows = Vec::from_iter((0..reasons.rows.len()).map(|row| reasons.sum_columns(row)));
+    let spread = |(at, (name, _)): (usize, &(&str, f64))| {
+        // A contribution that all rows get tells none of them apart.
+        let mean = rows.iter().map(|row| row[at].1).sum::<f64>() / rows.len() as f64;
+        ((*name).to_owned(), rows.iter().map(|row| (row[at].1 - mean).abs()).sum::<f64>())
+    };
+    let mut shares = Vec::from_iter(rows.first().into_iter().flatten().enumerate().map(spread));
+    let all: f64 = shares.iter().map(|(_, share)| share).sum();
+    shares.iter_mut().for_each(|(_, share)| *share /= all.max(f64::MIN_POSITIVE));
+    shares.sort_by(|a, b| b.1.total_cmp(&a.1));
+    shares
 }
 
 #[cfg(test)]

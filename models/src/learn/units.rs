@@ -1,10 +1,12 @@
 //! Columns whose numbers are so small beside those of the other parties, or of the training, that their unit may be another one.
 //! Numbers that are too large show anyway, because they are clipped.
 
-use quorate_protocols::workload::{ColumnPart, Schema};
+use quorate_protocols::workload::{ColumnPart, Schema, Workload};
 
+use super::boost::Ensemble;
 use super::data::Dataset;
 use super::data::UnusableValues;
+use super::model_file::ModelFile;
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::schema_file::agreement::FEW_LEVELS;
 
@@ -17,6 +19,8 @@ const LEAST_ROWS: usize = 100;
 /// Share of the declared range that the largest number of so many rows reaches, unless the unit is another one. The range is the
 /// power of two above the largest number that the parties had.
 const LEAST_REACH: f64 = 0.01;
+/// How far the share of negative values may exceed that of negative bins.
+const MOST_RISE: f64 = 0.5;
 
 /// Returns a sentence for each such column.
 pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
@@ -48,6 +52,33 @@ pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> 
     let what = "all numbers are below a hundredth of the largest values that the model expects. If \
                 your file uses a different unit, declare it in your schema file (`units`)";
     small.map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, what)).collect()
+}
+
+/// Returns a sentence for each column that is far more often negative than the bins of boosted trees suggest.
+pub(crate) fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<String> {
+    let (Workload::Boost(spec), Some(boost)) = (&model.workload, model.state.boost()) else {
+        return Vec::new();
+    };
+    let data = data.keep_inputs(&spec.schema);
+    let numbers = spec.schema.inputs().filter_map(|column| match column.kind.parts().next()? {
+        ColumnPart::Number { offset, .. } => Some((&column.name, offset)),
+        ColumnPart::Levels(_) => None,
+    });
+    let (trees, width) = (Ensemble::new(spec, boost), data.numeric.len() / data.rows.max(1));
+    let doubt = |(at, ((name, offset), usual)): (usize, ((&String, f64), f64))| {
+        let negative =
+            data.numeric.iter().skip(at).step_by(width.max(1)).filter(|u| **u < 0.0).count();
+        let is_odd =
+            data.rows >= LEAST_ROWS && negative as f64 / data.rows as f64 > usual + MOST_RISE;
+        (offset == 0.0 && is_odd).then(|| {
+            format!(
+                "column {name}: {negative} of {} values are negative, unlike those of the training. If your file uses the \
+                 opposite sign, declare it in your schema file (`units`)",
+                data.rows
+            )
+        })
+    };
+    numbers.zip(trees.list_low_shares()).enumerate().filter_map(doubt).collect()
 }
 
 /// Returns whether a column has lost so many values that its units or spellings are probably wrong.

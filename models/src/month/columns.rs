@@ -24,6 +24,8 @@ pub(super) struct ColumnProfile {
     unusable: f64,
     /// Share of the rows with the number 0.
     zeros: f64,
+    /// Share of the negative numbers among the others. Earlier versions did not record it.
+    negative: Option<f64>,
     /// Bounds of the median magnitude of the other numbers, unless they are few or all equal.
     median: Option<[f64; 2]>,
 }
@@ -46,13 +48,15 @@ pub(super) fn describe_column(
         _ => (None, None),
     };
     let describe = |rows: &&[usize]| {
-        let ([mut missing, mut unusable, mut zeros], mut sizes) = ([0_usize; 3], Vec::new());
+        let ([mut missing, mut unusable, mut zeros, mut negative], mut sizes) =
+            ([0_usize; 4], Vec::new());
         for row in rows.iter().copied() {
             let cell = table.cell(row, position);
             match range.map(|(numbers, offset, half)| (numbers.get(row).or_truth(), offset, half)) {
                 Some((CellValue::Number(value), offset, half)) => {
                     unusable += usize::from((value - offset).abs() > half);
                     zeros += usize::from(value == 0.0);
+                    negative += usize::from(value < 0.0);
                     sizes.extend((value != 0.0).then_some(value.abs()));
                 }
                 Some((CellValue::Missing, ..)) => missing += 1,
@@ -71,6 +75,7 @@ pub(super) fn describe_column(
             missing,
             unusable,
             zeros,
+            negative: (sizes.len() >= LEAST_VALUES).then(|| negative as f64 / sizes.len() as f64),
             median: bound_median(&mut sizes).filter(|_| varies),
         }
     };
@@ -159,6 +164,25 @@ impl ColumnProfile {
             _ => return None,
         };
         Some(MonthFinding::new(severity, cause, what))
+    }
+
+    /// Finds a share of negative numbers that is far from those of all `others`, or else from a range that begins at 0.
+    pub(super) fn compare_signs(&self, others: &[Self], is_unsigned: bool) -> Option<MonthFinding> {
+        let own = self.negative?;
+        let shares = others.iter().filter_map(|other| other.negative);
+        let (usual, source) =
+            match shares.min_by(|a, b| (a - own).abs().total_cmp(&(b - own).abs())) {
+                Some(nearest) => (nearest, format!("{} in other months", show_share(nearest))),
+                None if is_unsigned => (0.0, "the schema file says min = 0".to_owned()),
+                None => return None,
+            };
+        let severities = [Severity::Unusual, Severity::Doubtful].into_iter().zip(RISES);
+        let (severity, _) = severities.rev().find(|(_, least)| (own - usual).abs() > *least)?;
+        let what = format!(
+            "{} of its numbers are negative, but {source}, so its sign may have changed",
+            show_share(own)
+        );
+        Some(MonthFinding::new(severity, "other-sign", what))
     }
 
     /// Finds a median that is far from those of all `others`, which come from `source`.

@@ -1,20 +1,15 @@
-//! Judges the labels of a month by their counts, and by the model in use.
+//! Judges the labels of a month by their counts.
 
 use quorate_protocols::workload::Schema;
 
 use super::{MonthFinding, MonthProfile, Severity};
-use crate::learn::metrics::Metrics;
-use crate::learn::model_file::ModelFile;
-use crate::learn::table_read::read_all_rows;
 use crate::schema_file::keys::LabelCheck;
 use crate::table::Table;
 
 /// Cases that one event, such as a stolen card, may bring.
-const BURST: f64 = 10.0;
+pub(super) const BURST: f64 = 10.0;
 /// Share of the labels that may be empty beyond that of other months.
 const MOST_UNLABELLED: f64 = 0.1;
-/// Most rows that the model in use scores.
-const MOST_SCORED: usize = 20_000;
 
 /// Returns the rows of the first class, of the positive class, and with an unknown label, if the target has two classes.
 pub(super) fn split_rows(table: &Table, schema: &Schema) -> Option<[Vec<usize>; 3]> {
@@ -107,19 +102,4 @@ impl MonthProfile {
         );
         Some(MonthFinding::new(severity, cause, text))
     }
-}
-
-/// Finds reversed labels of two frequent classes, whose shares look alike either way.
-pub(super) fn find_reversed_ranking(
-    table: &Table,
-    rows: &[usize],
-    model: &ModelFile,
-) -> Option<MonthFinding> {
-    let sample = Vec::from_iter(rows.iter().copied().step_by(rows.len() / MOST_SCORED + 1));
-    let data = read_all_rows(table, &model.workload).ok()?.select(&sample);
-    let data = data.counted();
-    let labels = Vec::from_iter(data.labels.iter().map(|label| *label as usize));
-    let auc = Metrics::of_chances(&model.scores(&data).ok()?, &labels).auc;
-    let text = format!("the model in use has an AUC of {auc:.2}, so labels may be reversed");
-    (auc < 0.4).then(|| MonthFinding::new(Severity::Doubtful, "reversed-labels", text))
 }

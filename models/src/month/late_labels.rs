@@ -83,7 +83,11 @@ fn compare(earlier: &[[f64; 2]], newest: &[[f64; 2]]) -> Option<(f64, f64)> {
     let most = if *most > 0.0 { 2.0 * *most } else { 1.0 };
     let capped =
         Vec::from_iter(earlier.iter().map(|[rows, cases]| [*rows, cases.min(most * rows)]));
-    let ([before, known], [rows, found]) = (add(&capped), add(newest));
+    // A day of sales brings more payments, but no more stolen cards.
+    let mut sizes = Vec::from_iter(earlier.iter().map(|[rows, _]| *rows));
+    let busy = *sizes.select_nth_unstable_by(earlier.len() * 9 / 10 - 1, f64::total_cmp).1;
+    let usual = Vec::from_iter(newest.iter().map(|[rows, cases]| [rows.min(busy), *cases]));
+    let ([before, known], [rows, found]) = (add(&capped), add(&usual));
     let rate = known / before;
     // Nor must a longer wave, so the calmer half decides whether the cases are few.
     let halves = capped.split_at(capped.len() / 2);

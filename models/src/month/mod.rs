@@ -4,13 +4,18 @@
 //! measure how often honest months stop, and how often broken ones pass.
 
 pub(crate) mod columns;
+#[cfg(test)]
+#[path = "generated_tests.rs"]
+pub(crate) mod generated;
 pub(crate) mod labels;
 mod late_labels;
 mod repeats;
+mod signal;
+mod skipped;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{Datelike as _, NaiveDate};
 use quorate_protocols::workload::{Column, ColumnKind, Schema};
@@ -22,16 +27,18 @@ use crate::schema_file::SchemaDocument;
 use crate::table::Table;
 use crate::table::window::{EventDays, Month, Window};
 use columns::{ColumnProfile, describe_column};
-use labels::{describe_unknown_labels, find_reversed_ranking, split_rows};
+use labels::{describe_unknown_labels, split_rows};
 use late_labels::{DailyCounts, count_days, find_late_labels};
 use repeats::{find_doubled_rows, find_repeated_rows, hash_cells};
+use signal::LabelledRows;
+use skipped::find_skipped;
 
 /// Accepted months that a record keeps: each season twice.
 const KEPT_MONTHS: usize = 24;
 /// Ratios to the nearest month's rows that are unusual, and that no season explains.
 const SIZE_RATIOS: [f64; 2] = [1.4, 3.0];
-/// The day of a month after which its export must have a row. Holidays can follow it.
-const LEAST_LAST_DAY: u32 = 25;
+/// The day of a month after which its export must have a row, and the same if holidays can close the bank.
+const LEAST_LAST_DAYS: [u32; 2] = [25, 20];
 
 /// What a finding means for its month.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -92,6 +99,8 @@ struct MonthProfile {
     rows: usize,
     labelled: usize,
     cases: usize,
+    /// The AUC with which a model told the classes apart, without having seen the rows.
+    auc: Option<f64>,
     days: DailyCounts,
     columns: BTreeMap<String, ColumnProfile>,
 }
@@ -133,6 +142,16 @@ impl MonthlyExport<'_> {
         let classes = split_rows(table, &schema);
         self.describe(&mut months, &schema, days.as_ref(), classes.as_ref())?;
 
+        findings.extend(find_skipped(table, &schema, days.as_ref(), classes.as_ref()));
+        if let Some(newest) = months.iter_mut().find(|own| own.name == self.month) {
+            let earlier = self.earlier.months.values().filter_map(|own| own.auc).collect();
+            if let Some(rows) = LabelledRows::read(table, &newest.rows, &schema, self.model) {
+                let (auc, fault) = rows.judge_ranking(earlier);
+                newest.profile.auc = auc;
+                findings.extend(fault.or_else(|| rows.find_denied_cases()));
+            }
+        }
+
         let hash = |row| hash_cells(table, row, 0..table.header().len());
         let rows = Some((0..table.rows()).map(hash).fold(0, u64::wrapping_add));
         if rows == self.earlier.rows {
@@ -171,7 +190,7 @@ impl MonthlyExport<'_> {
         while record.months.len() > KEPT_MONTHS {
             record.months.pop_first();
         }
-        self.excuse_usual_faults(&mut findings, &mut record);
+        findings.retain(|found| self.is_news(found, &mut record));
         findings.sort_by_key(|own| core::cmp::Reverse(own.severity));
         Ok((record, findings))
     }
@@ -192,7 +211,12 @@ impl MonthlyExport<'_> {
     fn split_months(&self, days: Option<&EventDays>) -> (Vec<MonthRows>, Vec<MonthFinding>) {
         let new = |name, rows| MonthRows { name, rows, profile: MonthProfile::default() };
         let whole = || vec![new(self.month.to_owned(), (0..self.table.rows()).collect())];
-        let Some(month) = Month::parse(self.month) else { return (whole(), Vec::new()) };
+        let Some(month) = Month::parse(self.month) else {
+            let text =
+                format!("no date is checked, because {:?} is no month such as 2026-06", self.month);
+            let unchecked = MonthFinding::new(Severity::Unusual, "other-month", text);
+            return (whole(), Vec::from_iter(self.checks_dates.then_some(unchecked)));
+        };
         let window = Window::new(self.table, month, days);
         let own = window.rows.get(&month).map_or(&[][..], Vec::as_slice);
         let filled = window.rows.iter().filter(|(_, rows)| window.is_filled(rows.len()));
@@ -213,12 +237,7 @@ impl MonthlyExport<'_> {
             };
         }
         let dated = days.into_iter().flat_map(|days| own.iter().filter_map(|row| days.days[*row]));
-        let is_early = |last: &NaiveDate| self.checks_dates && last.day() <= LEAST_LAST_DAY;
-        let cut_off = dated.max().filter(is_early).map(|last| {
-            let text = format!("no row is dated after {last}, so the export may be cut off");
-            MonthFinding::new(Severity::Doubtful, "cut-off", text)
-                .of_size(f64::from(31 - last.day()))
-        });
+        let cut_off = find_cut_off(&dated.collect()).filter(|_| self.checks_dates);
         (filled, Vec::from_iter(cut_off))
     }
 
@@ -272,14 +291,8 @@ impl MonthlyExport<'_> {
         findings.extend(profile.judge_unlabelled(&others, (self.find_limit)(&schema.target)));
         if is_newest {
             findings.extend(profile.judge_size(&others));
-            let is_balanced = 5 * profile.cases.min(profile.labelled.saturating_sub(profile.cases))
-                > profile.rows.max(500);
-            let model = self.model.filter(|_| is_balanced);
-            findings.extend(
-                model.and_then(|model| find_reversed_ranking(self.table, &own.rows, model)),
-            );
         }
-        let typical = self.schema.list_typical_sizes();
+        let (typical, unsigned) = (self.schema.list_typical_sizes(), self.schema.list_unsigned());
         for column in self.list_columns(schema) {
             let Some(now) = profile.columns.get(&column.name) else { continue };
             let before = others.iter().filter_map(|other| other.columns.get(&column.name).copied());
@@ -297,7 +310,13 @@ impl MonthlyExport<'_> {
                     .or_else(|| now.judge_alone(&column).filter(|_| is_first && is_newest)),
             };
             // Of equally bad findings the last counts, because another unit explains the others.
-            let worst = losses.into_iter().chain(sizes).max_by_key(|found| found.severity);
+            // The months of a first export may all have the wrong sign.
+            let signs = now.compare_signs(
+                if is_first && is_newest { &[] } else { &before },
+                unsigned.contains(&column.name),
+            );
+            let worst =
+                losses.into_iter().chain(sizes).chain(signs).max_by_key(|found| found.severity);
             findings.extend(worst.map(|found| found.within(&format!("column {}", column.name))));
         }
         if is_newest {
@@ -332,20 +351,30 @@ impl MonthlyExport<'_> {
         losses.chain((now < before).then_some(shrunk)).collect()
     }
 
-    /// Turns a fault into a warning if the last accepted export had it too, and notes the faults.
-    fn excuse_usual_faults(&self, findings: &mut [MonthFinding], record: &mut MonthRecord) {
-        for found in findings.iter_mut().filter(|found| found.severity == Severity::Doubtful) {
-            let Some(mut size) = found.size else { continue };
-            let accepted =
-                self.earlier.faults.get(found.cause).filter(|usual| size <= 1.5 * **usual);
-            if let Some(usual) = accepted {
-                // A fault must not grow unnoticed from month to month.
-                (found.severity, size) = (Severity::Unusual, *usual);
-                found.text += ", as in the last accepted export";
-            }
-            record.faults.insert(found.cause.to_owned(), size);
-        }
+    /// Notes a fault that a bank may have every month. Returns false if the last accepted export had it too.
+    fn is_news(&self, found: &MonthFinding, record: &mut MonthRecord) -> bool {
+        let Some(size) = found.size else { return true };
+        // An accepted warning does not excuse a stop.
+        let keys = [found.cause.to_owned(), format!("{}, unusual", found.cause)];
+        let keys = &keys[..=usize::from(found.severity == Severity::Unusual)];
+        let mut accepted = keys.iter().filter_map(|key| self.earlier.faults.get_key_value(key));
+        let usual = accepted.find(|(_, usual)| size <= 1.5 * **usual);
+        // A fault must not grow unnoticed from month to month.
+        let (key, size) = usual.unwrap_or((&keys[keys.len() - 1], &size));
+        record.faults.insert(key.clone(), *size);
+        usual.is_none()
     }
+}
+
+/// Finds a month whose last `days` have no rows.
+fn find_cut_off(days: &BTreeSet<NaiveDate>) -> Option<MonthFinding> {
+    let last = *days.last().filter(|last| last.day() <= LEAST_LAST_DAYS[0])?;
+    // Holidays close a bank that is closed on other days too, and any bank at the end of the year.
+    let may_close = last.month() == 12 || last.day() as usize >= days.len() + 2;
+    let is_holiday = may_close && last.day() > LEAST_LAST_DAYS[1];
+    let severity = if is_holiday { Severity::Unusual } else { Severity::Doubtful };
+    let text = format!("no row is dated after {last}, so the export may be cut off");
+    Some(MonthFinding::new(severity, "cut-off", text).of_size(f64::from(31 - last.day())))
 }
 
 impl MonthProfile {

@@ -1,82 +1,9 @@
 //! Measures the checks on generated card payments: honest months, and broken ones.
 
-use std::fmt::Write as _;
-
-use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
-
+use super::generated::{Payment, Training, draw_month, infer, name_month, tabulate};
 use super::*;
 use crate::draw::RandomDraws;
-use crate::learn::infer::Hints;
-use crate::learn::plaintext_reference::alone;
-use crate::learn::table_read::read_all_rows;
-
-const HEADER: &str = "id,date,amount,age,merchant,refund,fraud";
-
-#[derive(Clone)]
-struct Payment {
-    id: u64,
-    month: u64,
-    day: usize,
-    amount: f64,
-    age: Option<usize>,
-    merchant: u64,
-    refund: f64,
-    is_fraud: bool,
-}
-
-/// Returns month number `month` of a bank. Banks differ in size, growth, season and stolen cards.
-fn draw_month(bank: u64, month: u64) -> Vec<Payment> {
-    let mut own = RandomDraws::new(bank, "bank", 0);
-    let (size, growth) = (own.uniform(1000.0, 3000.0), own.uniform(-0.02, 0.08));
-    let (cards, peak) = (libm::exp(own.uniform(2.7, 4.6)), own.uniform(1.2, 2.0));
-    let mut draws = RandomDraws::new(bank, "month", month);
-    let season = if month % 12 == 11 { peak } else { 1.0 + 0.15 * libm::sin(month as f64 / 2.0) };
-    let volume = season * libm::exp(growth * month as f64);
-    let (prices, risk) = (season.sqrt(), volume * libm::exp(draws.normal(0.0, 0.3)));
-    let (days, wave) = (if month % 12 == 1 { 28 } else { 30 }, draws.below(150));
-    let mut payments = Vec::new();
-    for day in 1..=days {
-        let traffic = if (day as u64 + 2 * month) % 7 < 2 { 0.5 } else { 1.2 };
-        let attacks = if (wave..wave + 3).contains(&day) { 5.0 } else { 1.0 };
-        let stolen = (0..100).filter(|_| draws.chance(attacks * cards * risk / 3000.0)).count();
-        // A stolen card gives ten frauds on average.
-        let frauds: usize = (0..stolen).map(|_| 1 + draws.below(19)).sum();
-        let honest = (0..1000).filter(|_| draws.chance(traffic * size * volume / 30_000.0)).count();
-        for row in 0..honest + frauds {
-            let is_fraud = row >= honest;
-            // Most merchants are rare, and new ones replace them.
-            let rank = libm::exp(draws.uniform(0.0, 9.0));
-            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a rank")]
-            let merchant = rank as u64 + if rank > 10.0 { month * 4 } else { 0 };
-            payments.push(Payment {
-                id: 1_000_000 * (month + 1) + payments.len() as u64,
-                month,
-                day,
-                amount: prices * libm::exp(draws.normal(if is_fraud { 5.0 } else { 3.5 }, 1.2)),
-                age: (!draws.chance(0.05)).then(|| 18 + draws.below(60)),
-                merchant,
-                refund: if draws.chance(0.02) { libm::exp(draws.normal(4.0, 2.5)) } else { 0.0 },
-                is_fraud,
-            });
-        }
-    }
-    payments
-}
-
-fn name_month(month: u64) -> String {
-    format!("{}-{:02}", 2026 + month / 12, 1 + month % 12)
-}
-
-fn tabulate<'a>(payments: impl IntoIterator<Item = &'a Payment>) -> Table {
-    let mut text = format!("{HEADER}\n");
-    for Payment { id, month, day, amount, age, merchant, refund, is_fraud } in payments {
-        let (month, age) = (name_month(*month), age.map_or(String::new(), |age| age.to_string()));
-        let fraud = u8::from(*is_fraud);
-        writeln!(text, "p{id},{month}-{day:02},{amount:.2},{age},m{merchant},{refund:.0},{fraud}")
-            .unwrap();
-    }
-    Table::parse(text.as_bytes()).unwrap()
-}
+use crate::learn::choice::regression::find_regression;
 
 fn review(
     (month, table): (&str, &Table),
@@ -89,21 +16,35 @@ fn review(
     export.review().unwrap()
 }
 
-fn infer(table: &Table) -> SchemaDocument {
-    SchemaDocument::infer(table, Some("fraud"), &[], &Hints::default(), &[]).unwrap().0
-}
-
-fn train(table: &Table, schema: &SchemaDocument) -> ModelFile {
-    let trees = BoostSpec::default_for(schema.file.to_schema().unwrap().0);
-    let workload = Workload::Boost(BoostSpec { trees: 5, depth: 2, ..trees });
-    let state = alone(&workload, &DEFAULT_CODE, &read_all_rows(table, &workload).unwrap()).unwrap();
-    ModelFile::new(&crate::sample_jobs::exact(workload), state, Vec::new())
-}
+/// A bank labels its large frauds as honest, and adds so many more that they outweigh those of all banks.
+const HIDDEN_KIND: &str = "denied-cases";
+/// What the other banks then find.
+const LOST_KIND: &str = "lost-cases";
 
 type Breakage = fn(&mut Vec<Payment>, &mut RandomDraws);
 
 /// The ways to break the newest month, each with the cause that must be named.
-const BREAKAGES: [(&str, Breakage); 5] = [
+const BREAKAGES: [(&str, Breakage); 9] = [
+    ("other-sign", |rows, _| rows.iter_mut().for_each(|row| row.amount = -row.amount)),
+    ("shuffled-labels", |rows, draws| {
+        for at in 1..rows.len() {
+            let other = draws.below(at + 1);
+            (rows[at].is_fraud, rows[other].is_fraud) = (rows[other].is_fraud, rows[at].is_fraud);
+        }
+    }),
+    ("broken-lines", |rows, draws| {
+        rows.iter_mut()
+            .filter(|row| row.is_fraud && draws.chance(0.5))
+            .for_each(|row| row.note = "stolen, reported");
+    }),
+    (HIDDEN_KIND, |rows, draws| {
+        let large = Vec::from_iter(rows.iter().filter(|row| row.is_large_fraud()).cloned());
+        rows.retain(|row| !row.is_large_fraud());
+        for (copy, row) in (0..4000).zip(large.iter().cycle()) {
+            let amount = draws.uniform(3100.0, 4000.0);
+            rows.push(Payment { id: 900_000_000 + copy, amount, is_fraud: false, ..row.clone() });
+        }
+    }),
     ("late-labels", |rows, draws| {
         let known = 15 + draws.below(6);
         rows.iter_mut().for_each(|row| row.is_fraud &= row.day <= known || draws.chance(0.02));
@@ -117,77 +58,145 @@ const BREAKAGES: [(&str, Breakage); 5] = [
     ("reversed-labels", |rows, _| rows.iter_mut().for_each(|row| row.is_fraud ^= true)),
 ];
 
-/// Runs twelve months of so many banks, and breaks two months of each in every way. Returns the
-/// honest months that stopped, and for each cause the broken months that stopped with it.
-fn run_banks(banks: u64) -> (Vec<String>, BTreeMap<&'static str, u64>) {
-    let (mut stopped, mut found) = (Vec::new(), BTreeMap::new());
-    for bank in 0..banks {
-        let (start, width) = (bank % 12, [1, 3, 6][usize::try_from(bank % 3).unwrap()]);
-        let months = Vec::from_iter((start..start + 12).map(|month| draw_month(bank, month)));
-        let (schema, mut record) = (infer(&tabulate(&months[0])), MonthRecord::default());
-        let model = train(&tabulate(&months[0]), &schema);
-        let mut draws = RandomDraws::new(bank, "breakage", 0);
-        let broken = [1 + draws.below(5), 6 + draws.below(6)];
-        for (at, month) in (start..start + 12).map(name_month).enumerate() {
-            let older = || months[(at + 1).saturating_sub(width)..at].iter().flatten();
-            let stops = |table: &Table, record: &MonthRecord| {
-                let (next, findings) =
-                    review((&month, table), &schema, (record, (at > 0).then_some(&model)));
-                (next, findings.into_iter().filter(|own| own.severity > Severity::Unusual))
-            };
-            if broken.contains(&at) {
-                let tables = BREAKAGES.map(|(cause, spoil)| {
-                    let mut rows = months[at].clone();
-                    spoil(&mut rows, &mut draws);
-                    (cause, tabulate(&[older().cloned().collect(), rows].concat()))
-                });
-                let stale = tabulate(months[at.saturating_sub(width)..at].iter().flatten());
-                for (cause, table) in tables.into_iter().chain([("other-month", stale)]) {
-                    let is_named = stops(&table, &record).1.any(|own| own.cause == cause);
-                    *found.entry(cause).or_default() += u64::from(is_named);
-                }
-            }
-            let (next, mut faults) = stops(&tabulate(older().chain(&months[at])), &record);
-            stopped.extend(faults.next().map(|own| format!("bank {bank}, {month}: {}", own.text)));
-            record = serde_json::from_str(&serde_json::to_string(&next).unwrap()).unwrap();
-        }
-    }
-    println!("honest months that stopped: {stopped:#?}\nbroken months with their cause: {found:?}");
-    (stopped, found)
+/// The honest months that stopped, and for each cause the broken months that stopped with it.
+#[derive(Debug, Default)]
+struct Stops {
+    honest: Vec<String>,
+    broken: BTreeMap<&'static str, u64>,
 }
 
-fn check_months(banks: u64) {
-    let (stopped, found) = run_banks(banks);
-    assert!(
-        stopped.len() <= 1
-            && found.len() == 6
-            && found.values().all(|months| *months >= 2 * banks - 1)
-    );
+/// Runs some months of five banks. Each month from the third on is also broken in every way at one of them.
+fn run_consortium(number: u64, months: usize, training: Training, stops: &mut Stops) {
+    let (start, width) = (number, [1, 6, 3, 2, 1][usize::try_from(number).unwrap()]);
+    let draw = |bank| Vec::from_iter((start..).take(months).map(|month| draw_month(bank, month)));
+    let banks = Vec::from_iter((5 * number..).take(5).map(draw));
+    let (schema, mut draws) =
+        (infer(&tabulate(&banks[0][0])), RandomDraws::new(number, "breakage", 0));
+    let (mut records, mut in_use) = (vec![MonthRecord::default(); 5], None::<ModelFile>);
+    for (at, month) in (start..).take(months).map(name_month).enumerate() {
+        let older = |bank: usize| banks[bank][(at + 1).saturating_sub(width)..at].iter().flatten();
+        let tables =
+            Vec::from_iter((0..5).map(|bank| tabulate(older(bank).chain(&banks[bank][at]))));
+        let check = |table: &Table, record: &MonthRecord| {
+            let (next, findings) = review((&month, table), &schema, (record, in_use.as_ref()));
+            (next, findings.into_iter().filter(|own| own.severity > Severity::Unusual))
+        };
+        let train = |tables: &[&Table]| training.run(&schema, tables, 100 * number + at as u64);
+        let object = |table, new| find_regression(table, [in_use.as_ref()?, new], "bank").unwrap();
+        let (sender, mut all) = (at % 5, Vec::from_iter(&tables));
+        let joint = train(&all);
+        let mut count =
+            |cause, is_named| *stops.broken.entry(cause).or_default() += u64::from(is_named);
+        if at >= 2 {
+            let broken = BREAKAGES.map(|(cause, spoil)| {
+                let mut rows = banks[sender][at].clone();
+                spoil(&mut rows, &mut draws);
+                (cause, tabulate(&[older(sender).cloned().collect(), rows].concat()))
+            });
+            let stale = (
+                "other-month",
+                tabulate(banks[sender][at.saturating_sub(width)..at].iter().flatten()),
+            );
+            for (cause, table) in broken.iter().chain([&stale]) {
+                count(*cause, check(table, &records[sender]).1.any(|own| own.cause == *cause));
+            }
+            all[sender] = &broken.iter().find(|(cause, _)| *cause == HIDDEN_KIND).unwrap().1;
+            let ruined = train(&all);
+            let objection =
+                find_regression(&tables[(at + 1) % 5], [in_use.as_ref().unwrap(), &ruined], "bank");
+            count(LOST_KIND, objection.unwrap().is_some_and(|why| why.contains("label")));
+        }
+        for (bank, (table, record)) in tables.iter().zip(&mut records).enumerate() {
+            let (next, mut faults) = check(table, record);
+            let why = faults.next().map(|own| own.text).or_else(|| object(table, &joint));
+            stops.honest.extend(why.map(|why| format!("bank {bank} of {number}, {month}: {why}")));
+            *record = serde_json::from_str(&serde_json::to_string(&next).unwrap()).unwrap();
+        }
+        in_use = Some(joint);
+    }
 }
 
 #[test]
 fn honest_months_pass_and_broken_ones_stop_with_their_cause() {
-    check_months(1);
+    let mut stops = Stops::default();
+    run_consortium(0, 3, Training { epsilon: None, trees: None }, &mut stops);
+    assert!(
+        stops.honest.is_empty() && Vec::from_iter(stops.broken.values().copied()) == [1; 11],
+        "{stops:#?}"
+    );
+}
+
+fn check_three_hundred_months(epsilon: Option<f64>) {
+    let mut stops = Stops::default();
+    (0..5).for_each(|number| {
+        run_consortium(number, 12, Training { epsilon, trees: None }, &mut stops)
+    });
+    println!("epsilon {epsilon:?}: {stops:#?}");
+    assert!(stops.honest.len() <= 6 && stops.broken.values().all(|months| *months >= 45));
 }
 
 #[test]
-#[ignore = "takes a minute; `make soak` runs it"]
-fn so_it_is_in_three_hundred_months() {
-    let (stopped, found) = run_banks(25);
-    assert!(stopped.len() <= 6 && found.values().all(|months| *months >= 45));
+#[ignore = "takes minutes; `make soak` runs it"]
+fn so_it_is_in_three_hundred_months_of_sealed_trees() {
+    check_three_hundred_months(None);
 }
 
 #[test]
-fn a_fault_that_was_accepted_last_month_only_warns_until_it_grows() {
+#[ignore = "takes minutes; `make soak` runs it"]
+fn so_it_is_in_three_hundred_months_of_private_trees() {
+    check_three_hundred_months(Some(4.0));
+}
+
+#[test]
+fn holidays_stop_no_month() {
+    let (schema, none) = (infer(&tabulate(&draw_month(0, 0))), MonthRecord::default());
+    for (bank, month) in [(1, 2), (1, 11), (2, 11), (0, 10), (2, 10)] {
+        let (_, findings) = review(
+            (&name_month(month), &tabulate(&draw_month(bank, month))),
+            &schema,
+            (&none, None),
+        );
+        assert!(findings.iter().all(|own| own.severity == Severity::Unusual), "{findings:?}");
+    }
+}
+
+#[test]
+fn whatever_is_skipped_or_unreadable_is_a_finding_in_its_first_month() {
+    let export = |month: &str| {
+        let line = |at: usize| match at {
+            40 => format!("{month}-13,12 or so,0\n"),
+            41 => "soon,12,0\n".to_owned(),
+            42 => format!("{month}-14,12,open\n"),
+            _ => format!("{month}-{:02},{},{}\n", 1 + at % 28, at % 97, u8::from(at % 97 > 90)),
+        };
+        format!("Export\nday,amount,fraud\n{}", String::from_iter((0..900).map(line)))
+    };
+    let schema = "target = 'fraud'\nclasses = ['0', '1']\ncolumns = [{ name = 'amount', kind.numeric = { min = 0, max = 128 } }]";
+    let schema = SchemaDocument::parse(schema, "schema").unwrap();
+    let check = |month, record: &MonthRecord| {
+        review((month, &Table::parse(export(month).as_bytes()).unwrap()), &schema, (record, None))
+    };
+    let (record, findings) = check("2026-05", &MonthRecord::default());
+    let expected = [
+        "line 1 is above the column names and is left out: \"Export\"",
+        "column amount: 1 values cannot be read, such as \"12 or so\" in line 43; column day: 1 values cannot be read, such as \
+         \"soon\" in line 44; column fraud: 1 values cannot be read, such as \"open\" in line 45",
+    ];
+    assert_eq!(Vec::from_iter(findings.into_iter().map(|own| own.text)), expected);
+    assert!(check("2026-06", &record).1.is_empty());
+}
+
+#[test]
+fn a_fault_that_was_accepted_last_month_is_not_repeated_until_it_grows() {
     let schema = infer(&tabulate(&draw_month(1, 0)));
     let mut record = MonthRecord::default();
-    let expected = [Severity::Doubtful, Severity::Unusual, Severity::Doubtful];
+    let expected = [Some(Severity::Doubtful), None, Some(Severity::Doubtful)];
     for ((month, repeated), severity) in [(0, 20), (1, 15), (2, 11)].into_iter().zip(expected) {
         let rows = draw_month(1, month);
         let table = tabulate(rows.iter().chain(&rows[..rows.len() / repeated]));
         let (next, findings) = review((&name_month(month), &table), &schema, (&record, None));
-        let found = findings.iter().find(|own| own.cause == "repeated-rows").unwrap();
-        assert_eq!(found.severity, severity, "{}", found.text);
+        let found = findings.iter().find(|own| own.cause == "repeated-rows");
+        assert_eq!(found.map(|own| own.severity), severity, "{findings:?}");
         record = next;
     }
 }
@@ -272,13 +281,4 @@ fn newest_days_without_cases_are_a_fault_but_an_earlier_wave_is_not() {
     assert!(with(|_, row| row < 4).is_empty());
     assert!(with(|day, row| row < if day < 27 { 20 } else { 2 }).is_empty());
     assert!(with(|day, row| row < if day == 12 { 100 } else { 1 }).is_empty());
-}
-
-mod long {
-    use super::*;
-
-    #[test]
-    fn honest_months_pass_and_broken_ones_stop_with_their_cause() {
-        check_months(3);
-    }
 }

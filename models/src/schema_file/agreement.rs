@@ -99,7 +99,7 @@ impl SchemaDocument {
     }
 
     /// Returns the inputs with the job's names, levels and units.
-    fn adapt_inputs(&self) -> Vec<(Column, ColumnTraits)> {
+    pub(super) fn adapt_inputs(&self) -> Vec<(Column, ColumnTraits)> {
         let inputs = self.file.adapt_columns().filter(|(_, column)| column.role().is_none());
         let with_traits = |(own, column): (&str, Column)| {
             let mut traits = self.traits.get(own).copied().unwrap_or_default();
@@ -417,6 +417,7 @@ impl SchemaJoin<'_> {
             return None;
         }
         self.compare_sizes(column);
+        self.compare_signs(column);
         self.range(column)
     }
 

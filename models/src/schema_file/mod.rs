@@ -9,6 +9,7 @@ mod customer;
 pub(crate) mod describe;
 pub(crate) mod document;
 pub(crate) mod keys;
+pub(crate) mod reading;
 mod released;
 mod renames;
 mod scales;

@@ -1,4 +1,4 @@
-//! Compares the units and time zones of the parties' columns.
+//! Compares the units, signs and time zones of the parties' columns.
 
 use std::collections::BTreeSet;
 
@@ -64,6 +64,30 @@ impl SchemaJoin<'_> {
             let line =
                 format!("units.{} = {unit}  # or 1, if it is the same unit", key(column.name));
             self.doubt(RemarkKind::OtherUnit, column.name, party, &what, &line);
+        }
+    }
+
+    /// Warns of the parties that have negative numbers, unless most do. Then it warns of the others.
+    pub(super) fn compare_signs(&mut self, column: &CommonColumn<'_>) {
+        let is_open = |own: &&PartyColumn<'_>| {
+            let is_centred = matches!(
+                own.kind,
+                ColumnKind::Numeric { offset: 0.0, .. } | ColumnKind::Measure { offset: 0.0, .. }
+            );
+            is_centred
+                && own.traits.typical.is_some()
+                && self.files[own.party].1.file.unit(column.name).is_none()
+        };
+        let (unsigned, signed): (Vec<&PartyColumn<'_>>, Vec<_>) =
+            column.own.iter().filter(is_open).partition(|own| own.traits.starts_at_0);
+        let (odd, what) = match signed.len() <= unsigned.len() {
+            true => (signed, "it has negative numbers in this file, but not in the other files"),
+            false => (unsigned, "it has negative numbers in the other files, but not in this file"),
+        };
+        let line = format!("units.{} = -1  # or 1, if the signs mean the same", key(column.name));
+        for own in odd {
+            let what = format!("{what}, so its sign may be reversed");
+            self.doubt(RemarkKind::OtherUnit, column.name, own.party, &what, &line);
         }
     }
 

@@ -187,14 +187,24 @@ impl<'a> Builder<'a> {
             format!("{} repeats the column names; such lines are left out", lines.name(line))
         };
         self.notes.extend(repeated.map(again));
-        if let (rows, Some((_, first))) = (self.unread.len(), self.unread.first()) {
-            self.notes.push(match rows {
-                1 => format!("one row cannot be read and is left out: {first}"),
-                _ => format!("{rows} rows cannot be read and are left out. The first: {first}"),
-            });
-        }
+        self.notes.extend(describe_unread(&self.unread));
         let table = Table::new(name.to_owned(), header, stores, self.options.clone());
         Table { lines, notes: self.notes, unread: self.unread, ..table }.finish()
+    }
+}
+
+fn describe_unread(unread: &[(Option<u64>, String)]) -> Option<String> {
+    let (_, first) = unread.first()?;
+    Some(match unread.len() {
+        1 => format!("one row cannot be read and is left out: {first}"),
+        rows => format!("{rows} rows cannot be read and are left out. The first: {first}"),
+    })
+}
+
+impl Table {
+    /// Returns the [note](Table::notes) about the rows that cannot be read.
+    pub(crate) fn describe_unread(&self) -> Option<String> {
+        describe_unread(&self.unread)
     }
 }
 

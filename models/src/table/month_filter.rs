@@ -103,6 +103,12 @@ impl Table {
         );
         self.notes.push(note.clone());
         self.other_months = Some((others.len(), note));
+        self.keep_rows(kept);
+        Ok(())
+    }
+
+    /// Leaves out all other rows. `kept` must rise.
+    pub(crate) fn keep_rows(&mut self, kept: Vec<usize>) {
         let mut lines = RowLines { runs: Vec::new(), parts: self.lines.parts.clone() };
         kept.iter().enumerate().for_each(|(row, old)| lines.row(row, self.line(*old)));
         let kept = Arc::<[usize]>::from(kept);
@@ -112,7 +118,6 @@ impl Table {
         }
         self.common_decimal.take();
         (self.rows, self.lines) = (kept.len(), lines);
-        Ok(())
     }
 
     /// Returns how many rows were left out for their dates, and a sentence about them.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use chrono::{Datelike as _, NaiveDate};
+use chrono::{DateTime, Datelike as _, NaiveDate};
 use serde::{Deserialize, Serialize};
 
 use super::{Cell, Dates, Table};
@@ -12,6 +12,10 @@ use super::{Cell, Dates, Table};
 const MOST_MONTHS: i32 = 60;
 /// Days that a column of dates must have to order the rows. An export date has fewer.
 const LEAST_DAYS: usize = 7;
+/// The years 2001 to 2039, in seconds since 1970.
+const UNIX_TIMES: std::ops::Range<f64> = 1e9..2.2e9;
+/// [`MOST_MONTHS`] in seconds. Amounts and codes of this size spread further.
+const MOST_SECONDS: f64 = 1.6e8;
 
 /// A month of the calendar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,6 +35,12 @@ impl Month {
 
     pub(super) fn of(day: NaiveDate) -> Self {
         Self(12 * day.year() + day.month0().cast_signed())
+    }
+
+    /// Returns the first day, by its number in the common era.
+    pub(crate) fn find_first_day(self) -> Option<i32> {
+        let month = self.0.rem_euclid(12).cast_unsigned() + 1;
+        Some(NaiveDate::from_ymd_opt(self.0.div_euclid(12), month, 1)?.num_days_from_ce())
     }
 
     /// Finds the month in a name such as `2026-06.csv`, `cards_202606.csv` or `year=2026/month=6`.
@@ -85,9 +95,30 @@ impl EventDays {
 fn read_days(table: &Table, column: usize) -> Option<Vec<Option<NaiveDate>>> {
     let apart = table.decode_apart(column);
     let (table, position) = apart.as_ref().map_or((table, column), |own| (own, 0));
-    let order = table.has_dates(position).then(|| table.find_date_order(position))?;
-    let dates = Dates { table, position, order };
+    if !table.has_dates(position) {
+        return read_unix_days(table, position);
+    }
+    let dates = Dates { table, position, order: table.find_date_order(position) };
     Some((0..table.rows).map(|row| dates.day(row).ok().flatten()).collect())
+}
+
+/// Returns the days of a column of seconds since 1970, or of thousandths, millionths or billionths of them.
+pub(crate) fn read_unix_days(table: &Table, position: usize) -> Option<Vec<Option<NaiveDate>>> {
+    let numbers = table.numbers(position).ok()?;
+    let mut values = (0..table.rows).map(|row| numbers.optional(row).ok());
+    let first = values.find(|value| *value != Some(None))???;
+    let unit =
+        [1.0, 1e3, 1e6, 1e9].into_iter().find(|unit| UNIX_TIMES.contains(&(first / unit)))?;
+    let read = |row| match numbers.optional(row).ok()?.map(|value| value / unit) {
+        None => Some(None),
+        Some(time) if UNIX_TIMES.contains(&time) && (time - first / unit).abs() < MOST_SECONDS =>
+        {
+            #[expect(clippy::cast_possible_truncation, reason = "the range is checked")]
+            Some(DateTime::from_timestamp(time as i64, 0).map(|time| time.date_naive()))
+        }
+        Some(_) => None,
+    };
+    (0..table.rows).map(read).collect()
 }
 
 /// The rows of a table by month.
@@ -226,6 +257,16 @@ mod tests {
         assert_eq!(find(&born, "2026-06"), (String::new(), true));
         let monthly = parse("month,x", |at| format!("2026-{:02},1", 5 + at % 2));
         assert_eq!(find(&monthly, "2026-06"), ("2026-05".into(), true));
+    }
+
+    #[test]
+    fn times_since_1970_are_dates_in_any_unit_but_other_large_numbers_are_not() {
+        for unit in [1, 1000, 1_000_000] {
+            let table = parse("t,x", |at| format!("{},1", unit * (1_777_593_600 + 5800 * at)));
+            assert_eq!(find(&table, "2026-06"), ("2026-05".into(), true));
+        }
+        let codes = parse("code,x", |at| format!("{},1", 1_000_000_000 + 1_000_003 * at));
+        assert!(read_unix_days(&codes, 0).is_none());
     }
 
     #[test]

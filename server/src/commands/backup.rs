@@ -16,6 +16,8 @@ use quorate_service::commands::operator_args::Operator;
 use quorate_service::say;
 use rand_core::Rng as _;
 
+use super::output_file::OutputArg as _;
+
 /// Longest backup taken, in bytes.
 const MAX_BYTES: usize = 256 << 20;
 
@@ -29,7 +31,7 @@ pub(super) struct BackupArgs {
     #[arg(long = "to", value_name = "AGE1...")]
     recipients: Vec<String>,
     /// File for the backup.
-    #[arg(long, value_name = "FILE.age", required_unless_present_any = ["make_key", "out_dir"])]
+    #[arg(long, value_name = "FILE.age", required_unless_present_any = ["make_key", "out_dir"], output_hint())]
     out: Option<PathBuf>,
     /// Folder for the backup, whose name begins with the current time. Earlier backups stay.
     #[arg(long, value_name = "DIR", conflicts_with = "out")]

@@ -13,7 +13,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng as _};
 use serde_json::json;
 
-use super::output_file::output_file;
+use super::output_file::OutputArg as _;
 use super::rows::{texts, write};
 
 /// Arguments of `quorate data canaries`.
@@ -28,11 +28,11 @@ pub(super) struct CanaryArgs {
     #[arg(long, default_value_t = 1000)]
     count: usize,
     /// Output file for the table with its canaries. Train on this file.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     out: PathBuf,
     /// Output file for all canaries, with a column `trained` that holds yes or no. Audit this file with `--member
     /// trained=yes`.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     audit: PathBuf,
     /// Summary of the written files as one JSON object.
     #[arg(long)]
@@ -49,10 +49,6 @@ pub(super) fn run(args: &CanaryArgs) -> anyhow::Result<()> {
     for file in [&args.out, &args.audit] {
         ensure!(!file.exists(), "{} already exists; choose a new file name", file.display());
     }
-    ensure!(
-        args.out != args.audit,
-        "--out and --audit name the same file; choose two different files"
-    );
     let table = Table::read_with(&args.rows, &args.table.options())?;
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).context("no randomness")?;

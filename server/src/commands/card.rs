@@ -157,10 +157,12 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
             writeln!(out)?;
         }
     }
-    let importance = model.importance()?;
-    if !importance.is_empty() {
-        let measure = if is_sealed { "splits" } else { "gain" };
-        writeln!(out, "## Feature importance\n\n| column | share of the {measure} |\n|---|---|")?;
+    let importance = quorate_client::plots::list_gains(model)?;
+    if is_sealed {
+        let why = "Sealed trees store no gains. `quorate model evaluate` ranks the columns on a party's own rows.";
+        writeln!(out, "## Feature importance\n\n{why}\n")?;
+    } else if !importance.is_empty() {
+        writeln!(out, "## Feature importance\n\n| column | share of the gain |\n|---|---|")?;
         for (column, share) in importance.iter().take(20) {
             writeln!(out, "| {} | {share:.3} |", plain(column))?;
         }

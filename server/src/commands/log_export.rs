@@ -26,7 +26,7 @@ use serde_json::json;
 
 use super::export_files::{pack, write_file, write_folder};
 use super::log::parse_job;
-use super::output_file::output_file;
+use super::output_file::OutputArg as _;
 
 /// The maximum size of a service's list of cosignatures, in bytes.
 const MAX_COSIGNED_BYTES: usize = 256 << 20;
@@ -75,7 +75,7 @@ pub(super) struct LogExportArgs {
     service: LogServiceArgs,
     /// Folder for the export. The command creates a subfolder with the service's name, so all services can share the folder.
     /// With FILE.json, or - for standard output, the export is one file.
-    #[arg(long, value_name = "DIR|FILE.json", value_parser = output_file())]
+    #[arg(long, value_name = "DIR|FILE.json", output_file())]
     out: PathBuf,
     /// Only the manifest, sets and audit events of this job, by its id or the beginning of its id. The export still has
     /// every entry, and the audit events that belong to no job.
@@ -101,7 +101,7 @@ pub(super) struct LogReceiptArgs {
     #[command(flatten)]
     service: LogServiceArgs,
     /// Output file for the COSE receipt. The command then prints the entry and the key that verify it.
-    #[arg(long, value_name = "FILE.cose", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.cose", output_file())]
     out: Option<PathBuf>,
     /// The entry, the key and both forms of the proof as JSON.
     #[arg(long)]

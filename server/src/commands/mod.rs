@@ -54,12 +54,13 @@ pub use config::expand;
 /// For the program and its tests. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    use clap::{ArgMatches, CommandFactory, FromArgMatches};
     use quorate_service::commands::process::{self, ProcessKind};
 
     /// Runs the program `quorate` on the arguments of this process, which must have only one thread so far.
     #[must_use]
     pub fn main() -> std::process::ExitCode {
-        let cli: super::Cli = process::parse(super::expand, describe);
+        let CheckedCli(cli, outputs) = process::parse(super::expand, describe);
         let kind = if cli.is_service() {
             ProcessKind::Service
         } else if cli.is_party() {
@@ -67,13 +68,39 @@ pub mod internal {
         } else {
             ProcessKind::Other
         };
-        process::run(kind, Box::pin(super::run(cli)))
+        process::run(kind, Box::pin(async { super::run(outputs.map(|()| cli)?).await }))
+    }
+
+    /// A command line, and whether it may write its outputs.
+    struct CheckedCli(super::Cli, anyhow::Result<()>);
+
+    impl clap::Parser for CheckedCli {}
+
+    impl CommandFactory for CheckedCli {
+        fn command() -> clap::Command {
+            super::Cli::command()
+        }
+
+        fn command_for_update() -> clap::Command {
+            super::Cli::command_for_update()
+        }
+    }
+
+    impl FromArgMatches for CheckedCli {
+        fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+            let outputs = super::output_file::check_outputs(&Self::command(), matches);
+            Ok(Self(super::Cli::from_arg_matches(matches)?, outputs))
+        }
+
+        fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+            Self::from_arg_matches(matches).map(|parsed| *self = parsed)
+        }
     }
 
     /// Returns the command line with its help pages laid out.
     #[must_use]
     pub fn describe() -> clap::Command {
-        let command = <super::Cli as clap::CommandFactory>::command();
+        let command = super::Cli::command();
         quorate_service::commands::help::lay_out(command, "quorate")
     }
 }
@@ -108,7 +135,7 @@ enum Command {
     /// Train one model on several banks' tables, with all roles on this machine.
     ///
     /// The command infers the schema, writes the model and a report, and prints each bank's own result beside the joint one.
-    /// Unless you ask for validation, the model uses all rows, and a second training measures these results.
+    /// Unless you ask for validation, the model uses all rows. A second training, without the newest rows, measures these results.
     Train(Box<train::TrainArgs>),
     /// Run a key authority.
     Authority(AuthorityArgs),
@@ -123,8 +150,8 @@ enum Command {
     Party(Box<party::PartyArgs>),
     /// Run one bank's month, for cron: check the export, take part in the month's training, and replace the model in use.
     ///
-    /// The current folder holds the export, the bank's schema.toml and its party.toml. With exit status 0, live.json is this
-    /// month's model. Otherwise it is unchanged: after 1 a step has failed, and after 3 a person must decide.
+    /// The current folder holds the export, the bank's schema.toml and its party.toml. With exit status 0, live.json is the
+    /// model to use. Otherwise it is unchanged: after 1 a step has failed, and after 3 a person must decide.
     Month(Box<party::month::MonthArgs>),
     /// Create, list and revoke the access tokens of a service.
     Token(token::TokenArgs),

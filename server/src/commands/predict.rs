@@ -6,21 +6,20 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
-use quorate_client::internal::{JoinedModel, PaymentsModel};
+use quorate_client::internal::{JoinedModel, PaymentsModel, ScoredTable, ScoringInput};
 use quorate_client::learn::boost::{OwnCovers, XgboostFile};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::reasons::Reasons;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{SchemaDocument, read_text};
-use quorate_client::scoring::{RowsToScore, read_amounts};
 use quorate_client::table::args::TableArgs;
-use quorate_client::table::{OwnColumns, spreadsheet_text};
+use quorate_client::table::{ReadOptions, spreadsheet_text};
 use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
 
 use super::card::NOISY_FIGURES;
-use super::output_file::{output_file, protect_inputs};
+use super::output_file::OutputArg as _;
 use super::rows::{number, texts, write};
 use super::unusable::UnusableLimits;
 use super::{predict_joined, predict_payments};
@@ -40,7 +39,7 @@ pub(super) struct PredictArgs {
     #[arg(conflicts_with_all = ["id", "alerts", "precision", "amount", "reasons", "contributions", "features", "add"])]
     partners: Vec<PathBuf>,
     /// Output file for the scores. The default is standard output.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     out: Option<PathBuf>,
     /// Column that identifies a row, written next to its score. The default is `id`, if the table has it.
     #[arg(long, value_name = "COLUMN")]
@@ -66,11 +65,11 @@ pub(super) struct PredictArgs {
     #[arg(long, value_name = "N")]
     reasons: Option<usize>,
     /// Output file for each feature's contribution to each score. For boosted trees these are exact Shapley values.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     contributions: Option<PathBuf>,
     /// Output file for the rows as input to `quorate model export --format xgboost`: one column per feature, and an
     /// empty cell for a missing value.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     features: Option<PathBuf>,
     /// Name of a new column for the scores. The command writes the input rows with this column, so that a job can
     /// evaluate it. The score is the probability of the positive class, or the predicted number.
@@ -100,14 +99,6 @@ enum TreeChoice {
 /// When a file can't be read, or the rows do not fit the model.
 pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     let files = Vec::from_iter([&args.rows].into_iter().chain(&args.partners));
-    protect_inputs(
-        &[
-            ("--out", &args.out),
-            ("--contributions", &args.contributions),
-            ("--features", &args.features),
-        ],
-        files.iter().copied().chain([&args.model]).chain(&args.schema),
-    )?;
     if let Some(model) = PaymentsModel::read(&args.model)? {
         let (options, schema) = (args.table.options(), args.schema.as_deref().map(read_text));
         let schema = schema.transpose()?;
@@ -133,22 +124,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     );
     let schema = model.schema()?;
     let ids: Vec<String> = args.id.iter().cloned().chain(["id".to_owned()]).collect();
-    let own = args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
-    let options = own.declare_zones(args.table.options().keeping(&ids));
-    let own = own.file.own();
-    let used = schema.columns.iter().map(|column| &column.name).chain(&args.id).chain(&args.amount);
-    let mut table = Table::read_with(&args.rows, &options.using(used.map(String::as_str), &own))?;
-    ensure!(
-        args.amount.is_none() || schema.classes.len() == 2,
-        "--amount needs a target with two classes"
-    );
-    let amounts = args.amount.as_ref().map(|name| read_amounts(&table, name, &own)).transpose()?;
-    let read = RowsToScore::read(&mut table, schema, &own);
-    let RowsToScore { data, losses, warnings } = read.context(
-        "the rows do not fit the model; use --schema to map their column names, values and units",
-    )?;
-    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    args.limits.check((schema, &[]), &losses)?;
+    let mut scored = score(args, &model, args.table.options().keeping(&ids))?;
     let are_alerts = args.alerts.is_some() || args.precision.is_some();
     if let Some(class) = schema.positive().filter(|_| are_alerts) {
         match &args.amount {
@@ -158,31 +134,32 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
             None => eprintln!("note: alerts are the rows that are most likely {class:?}"),
         }
     }
+    let table = &scored.table;
     let id = match &args.id {
         Some(name) => Some(table.position(name)?),
         None => table.position("id").ok(),
     };
     // Adding the column unasked would shift the columns that scripts read.
     if are_alerts && id.is_none() {
-        let column = find_id_column(&table, schema)
+        let column = find_id_column(table, schema)
             .map_or_else(|| "COLUMN".to_owned(), |name| format!("{name:?}"));
         eprintln!(
             "note: alerts are identified only by their line; to write an identifier too, add --id {column}"
         );
     }
-    let scores = model.scores(&data)?;
     let classes = &schema.classes;
-    let expected_losses: Option<Vec<f64>> = amounts.map(|amounts| {
-        amounts.iter().zip(&scores).map(|(amount, scores)| amount * scores[1]).collect()
-    });
-    let (rows, count) = chosen(args, &model, &scores, expected_losses.as_deref())?;
-    if count > 0 {
-        // Otherwise each reason would scan its column of timestamps again.
-        table.add_derived_columns(&schema.columns);
-    }
+    let rows = if are_alerts {
+        choose_alerts(args, &model, &scored)?
+    } else {
+        (0..table.rows()).collect()
+    };
+    let count = args.reasons.unwrap_or(if are_alerts { 3 } else { 0 });
     let reasons = (count > 0 || args.contributions.is_some())
-        .then(|| explain(&args.model, &model, &data.select(&rows)))
+        .then(|| {
+            anyhow::Ok(scored.explain(&model, read_covers(&args.model, &model)?.as_ref(), &rows)?)
+        })
         .transpose()?;
+    let ScoredTable { table, data, scores, expected_losses, .. } = scored;
     if let (Some(path), Some(reasons)) = (&args.contributions, &reasons) {
         write_contributions(path, (&table, id), &rows, reasons)?;
     }
@@ -232,19 +209,35 @@ fn open_output(args: &PredictArgs) -> anyhow::Result<Box<dyn Write>> {
     Ok(Box::new(file.with_context(|| format!("cannot write {}", path.display()))?))
 }
 
-/// Returns the reasons of rows, for sealed trees with the covers beside the model's file.
-fn explain(path: &Path, model: &ModelDocument, data: &Dataset) -> anyhow::Result<Reasons> {
-    if let Some(covers) = OwnCovers::read_beside(path, model)? {
-        return Ok(covers.explain(model, data)?);
-    }
-    if model.workload.is_sealed() {
+/// Scores the table, and reports what does not fit the model.
+fn score(
+    args: &PredictArgs,
+    model: &ModelDocument,
+    options: ReadOptions,
+) -> anyhow::Result<ScoredTable> {
+    let own = args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
+    let (origin, id, amount) =
+        (&args.rows.as_path().into(), args.id.as_deref(), args.amount.as_deref());
+    let scored = ScoredTable::read(
+        model,
+        ScoringInput { origin, options, schema: &own, id, amount, reads_all: args.add.is_some() },
+    )?;
+    scored.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    args.limits.check((model.schema()?, &[]), &scored.losses)?;
+    Ok(scored)
+}
+
+/// Returns the covers beside a model's file.
+fn read_covers(path: &Path, model: &ModelDocument) -> anyhow::Result<Option<OwnCovers>> {
+    let covers = OwnCovers::read_beside(path, model)?;
+    if covers.is_none() && model.workload.is_sealed() {
         eprintln!(
             "note: the reasons weigh all leaves equally, because {} has no covers for this model; `quorate party --model` \
              writes those of your rows",
             OwnCovers::locate(path).display()
         );
     }
-    Ok(Reasons::new(model, data)?)
+    Ok(covers)
 }
 
 /// Returns the first column that the model does not use, and whose first rows all have different values.
@@ -269,30 +262,29 @@ fn find_likeliest(scores: &[f64]) -> Option<usize> {
 
 /// Writes the rows with their scores in a new column.
 fn add(args: &PredictArgs, column: &str) -> anyhow::Result<()> {
-    let mut table = Table::read_with(&args.rows, &args.table.options())?;
-    ensure!(
-        table.position(column).is_err(),
-        "the table already has a column {column:?}; choose another name for --add"
-    );
-    let scores = match XgboostFile::read(&args.model)? {
-        Some(trees) => score_with_xgboost(args, trees, &table)?,
+    let (table, scores) = match XgboostFile::read(&args.model)? {
+        Some(trees) => {
+            let table = Table::read_with(&args.rows, &args.table.options())?;
+            let scores = score_with_xgboost(args, trees, &table)?;
+            (table, scores)
+        }
         None => {
             ensure!(
                 args.trees.is_none(),
                 "--trees applies only to models of XGBoost; leave it out"
             );
             let model = ModelDocument::read(&args.model)?;
-            let own = OwnColumns::default();
-            let read = RowsToScore::read(&mut table, model.schema()?, &own)?;
-            let RowsToScore { data, losses, warnings } = read;
             if let Some(class) = model.schema()?.positive() {
                 eprintln!("note: column {column:?} holds the probability of {class:?}");
             }
-            warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-            args.limits.check((model.schema()?, &[]), &losses)?;
-            model.scores(&data)?
+            let ScoredTable { table, scores, .. } = score(args, &model, args.table.options())?;
+            (table, scores)
         }
     };
+    ensure!(
+        table.position(column).is_err(),
+        "the table already has a column {column:?}; choose another name for --add"
+    );
     ensure!(
         scores.iter().all(|scores| scores.len() <= 2),
         "the model has more than two classes, so one column cannot hold their probabilities"
@@ -347,54 +339,30 @@ fn score_with_xgboost(
     Ok(model.scores(values)?)
 }
 
-/// The rows that are written, in this order, and how many reasons each has.
-fn chosen(
+/// Returns the alerts, and says what they are worth.
+fn choose_alerts(
     args: &PredictArgs,
     model: &ModelDocument,
-    scores: &[Vec<f64>],
-    expected_losses: Option<&[f64]>,
-) -> anyhow::Result<(Vec<usize>, usize)> {
-    let all: Vec<usize> = (0..scores.len()).collect();
-    if args.alerts.is_none() && args.precision.is_none() {
-        return Ok((all, args.reasons.unwrap_or(0)));
-    }
-    ensure!(
-        model.schema()?.classes.len() <= 2,
-        "--alerts and --precision need a target with two classes, or a number"
-    );
-    let score = |row: &usize| scores[*row].last().copied().unwrap_or(0.0);
-    let mut rows = all;
-    let rank = |row: &usize| expected_losses.map_or_else(|| score(row), |losses| losses[*row]);
-    rows.sort_by(|a, b| rank(b).total_cmp(&rank(a)));
+    scored: &ScoredTable,
+) -> anyhow::Result<Vec<usize>> {
+    let precision = args.precision.map(AlertChoice::Precision);
+    let rows =
+        scored.choose_alerts(model, &Vec::from_iter(precision.into_iter().chain(args.alerts)))?;
     let noise =
         if model.workload.is_sealed() { format!("\nnote: {NOISY_FIGURES}") } else { String::new() };
-    if let Some(wanted) = args.precision {
-        let threshold = AlertChoice::Precision(wanted).find_threshold(model.evaluation())?;
+    if let Some(precision) = precision {
+        let threshold = precision.find_threshold(model.evaluation())?;
         let (from, threshold) = (threshold.probability, threshold.describe(&model.workload));
         eprintln!(
             "note: alerts are the rows with a score of at least {from:.4}. {threshold}{noise}"
         );
-        rows.retain(|row| score(row) >= from);
-    }
-    let Some(most) = args.alerts else { return Ok((rows, args.reasons.unwrap_or(3))) };
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "a share of a count"
-    )]
-    let of_rows = |share: f64| (share * scores.len() as f64).ceil() as usize;
-    rows.truncate(match most {
-        AlertChoice::Share(share) => of_rows(share),
-        AlertChoice::Count(count) => usize::try_from(count)?,
-        _ => usize::MAX,
-    });
-    if let (Some(last), None, None) = (rows.last().map(score), args.precision, expected_losses)
+    } else if let (Some(last), None) = (rows.last().map(|row| scored.score(*row)), &args.amount)
         && let Ok(worth) = AlertChoice::Score(last).find_threshold(model.evaluation())
     {
         let worth = worth.describe(&model.workload);
         eprintln!("note: the lowest of these alerts has a score of {last:.4}. {worth}{noise}");
     }
-    Ok((rows, args.reasons.unwrap_or(3)))
+    Ok(rows)
 }
 
 /// Reads how many rows are alerts: a number, or a share as `1%`.
@@ -414,21 +382,15 @@ fn write_contributions(
     rows: &[usize],
     reasons: &Reasons,
 ) -> anyhow::Result<()> {
-    let wrong = || format!("cannot write {}", path.display());
-    let mut writer = csv::Writer::from_path(path).with_context(wrong)?;
-    let names = reasons.features.iter().map(|name| spreadsheet_text(name).into_owned());
-    let id_name = id.and_then(|id| table.header().get(id));
-    let id_name = id_name.map(|name| spreadsheet_text(name).into_owned());
-    let first = ["line".to_owned()].into_iter().chain(id_name);
-    let header = first.chain(names).chain(["(start)".to_owned()]);
-    writer.write_record(header).with_context(wrong)?;
-    for (row, moved) in rows.iter().zip(&reasons.rows) {
-        let own = id.map(|id| spreadsheet_text(table.text(*row, id)).into_owned());
-        let first = [table.line(*row).to_string()].into_iter().chain(own);
-        let record = first.chain(moved.iter().map(f64::to_string));
-        writer.write_record(record).with_context(wrong)?;
-    }
-    writer.flush().with_context(wrong)
+    let first = ["line".to_owned()].into_iter().chain(id.map(|id| table.header()[id].clone()));
+    let header = first.chain(reasons.features.iter().cloned()).chain(["(start)".to_owned()]);
+    let line = |(row, moved): (&usize, &Vec<f64>)| {
+        let first = [table.line(*row).to_string()]
+            .into_iter()
+            .chain(id.map(|id| table.text(*row, id).to_owned()));
+        first.chain(moved.iter().map(f64::to_string)).collect()
+    };
+    write(path, header.collect(), rows.iter().zip(&reasons.rows).map(line))
 }
 
 /// Writes rows as XGBoost takes them.

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use quorate_client::learn::data::Table;
-use quorate_client::table::Decimal;
+use quorate_client::table::{Decimal, spreadsheet_text};
 
 /// The cells of a row as they were written, numbers in their shortest form.
 pub(super) fn texts(table: &Table, row: usize) -> Vec<String> {
@@ -20,18 +20,21 @@ pub(super) fn number(table: &Table, value: f64) -> String {
     }
 }
 
-/// Writes a table that this program reads again.
+/// Writes a table whose texts stay texts in a spreadsheet. This program reads the same cells from it again.
 ///
 /// # Errors
 /// When the file cannot be written.
 pub(super) fn write(
     file: &Path,
     header: Vec<String>,
-    mut rows: impl Iterator<Item = Vec<String>>,
+    rows: impl Iterator<Item = Vec<String>>,
 ) -> anyhow::Result<()> {
     let writing = || format!("cannot write {}", file.display());
     let mut writer = csv::Writer::from_path(file).with_context(writing)?;
-    writer.write_record(header)?;
-    rows.try_for_each(|row| writer.write_record(row)).with_context(writing)?;
+    for row in std::iter::once(header).chain(rows) {
+        writer
+            .write_record(row.iter().map(|cell| spreadsheet_text(cell).into_owned()))
+            .with_context(writing)?;
+    }
     writer.flush().with_context(writing)
 }

@@ -22,7 +22,7 @@ use super::export_files::{DamagedFile, is_packed, read_exports};
 use super::job::result::sigma_total;
 use super::log::parse_job;
 use super::log_export::DownloadedLog;
-use super::output_file::output_file;
+use super::output_file::OutputArg as _;
 
 /// The exit statuses if evidence is missing, and if it is damaged.
 const INCOMPLETE: i32 = 2;
@@ -54,7 +54,7 @@ pub(super) struct VerifyArgs {
     #[arg(long, value_name = "FILE.json", conflicts_with = "job")]
     model: Option<PathBuf>,
     /// Output file for the report: a self-contained, printable HTML page.
-    #[arg(long, value_name = "FILE.html", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.html", output_file())]
     page: Option<PathBuf>,
     /// The report as JSON on standard output.
     #[arg(long)]

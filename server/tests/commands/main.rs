@@ -28,6 +28,7 @@ mod messages;
 mod monthly;
 mod monthly_windows;
 mod operations;
+mod outputs;
 mod own_rows;
 mod payments;
 mod private_trees;

@@ -17,11 +17,13 @@ const HEADER: &str = "id,date,amount,age,merchant,fraud\n";
 struct Level {
     decision: &'static str,
     job: &'static str,
+    /// Flags of the last bank, which runs `quorate month` without the script.
+    month: &'static str,
 }
 
-const SEALED: Level = Level { decision: "--sealed", job: "" };
+const SEALED: Level = Level { decision: "--sealed", job: "", month: "" };
 /// Three such jobs cost epsilon 4.
-const PRIVATE: Level = Level { decision: "--private 4", job: "--epsilon 2.18" };
+const PRIVATE: Level = Level { decision: "--private 4", job: "--epsilon 2.18", month: "--adapt" };
 
 /// Returns a bank's payments of one month. A stolen card gives ten frauds on one day.
 fn draw_month(bank: u64, month: u64) -> String {
@@ -103,7 +105,10 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
         "job cancel {}",
         create(&world, "--train schema.toml --parties 5 --title 2026-01")
     ));
-    run_script("mkdir 0/running && touch 0/running/notes.txt", &folder);
+    run_script(
+        "mkdir 0/running && touch 0/running/notes.txt 0/2026-01.csv.done 1/2026-12.done",
+        &folder,
+    );
     let mut stopped = Vec::new();
     for (month, &trees) in (1..).zip(trees) {
         (0..BANKS).for_each(|bank| export(&world, bank, month));
@@ -111,17 +116,22 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
             "export QUORATE_AGGREGATOR={aggregator} month=2026-{month:02}; set +e
             for bank in 0 1 2 3 4; do (cd $bank
                 quorate month $month --check >log 2>&1 || {{ tail -n 1 log; export ON_CHANGE=train; }}
-                '{}/../docs/examples/monthly.sh' $month >log 2>&1 || tail -n 1 log) &
+                if [ $bank = 4 ]; then quorate month $month {} ${{ON_CHANGE:+--accept}}
+                else '{}/../docs/examples/monthly.sh' $month; fi >log 2>&1 || tail -n 1 log) &
             done
             ({}) >analyst.log 2>&1 || tail -n 1 analyst.log
             wait",
+            level.map_or("", |own| own.month),
             env!("CARGO_MANIFEST_DIR"),
             read_analyst_loop(&format!("--rounds {trees} {}", level.map_or("", |own| own.job)))
         );
         stopped.extend(
             run_script(&script, &folder).0.lines().map(|line| format!("month {month}: {line}")),
         );
-        let read = |bank| ModelFile::read(&world.path(&format!("{bank}/live.json"))).unwrap();
+        let read = |bank| {
+            let files = [format!("{bank}/2026-{month:02}.joint.json"), format!("{bank}/live.json")];
+            files.iter().find_map(|file| ModelFile::read(&world.path(file)).ok()).unwrap()
+        };
         let is_current = |bank| {
             read(bank).title == format!("2026-{month:02}") && read(bank).hash() == read(0).hash()
         };
@@ -176,6 +186,17 @@ fn a_window_trains_without_a_person_and_its_noise_is_charged_to_each_month() {
 fn a_private_bank_charges_each_month_of_its_window() {
     let (world, stopped) = run_months(&[2, 2], Some(&PRIVATE));
     assert_eq!(stopped, [""; 0]);
+    // Two private trees lose to a bank's own, but only the bank that asks for it gets another model.
+    let [joint, chosen] =
+        [3, 4].map(|bank| ModelFile::read(&world.path(&format!("{bank}/live.json"))).unwrap());
+    assert!(
+        chosen.is_adapted() && !joint.is_adapted() && !world.path("3/2026-02.joint.json").exists()
+    );
+    let said = std::fs::read_to_string(world.path("4/log")).unwrap();
+    assert_says(
+        &said,
+        &["dated from 2026-02-01, which last month's joint model has not seen", "the model in use"],
+    );
     let budget = world.run("party budget --store 1/bank-1 --json");
     let spent = serde_json::from_str::<Value>(&budget).unwrap()["spent"].clone();
     let spent = spent.as_array().unwrap().iter();

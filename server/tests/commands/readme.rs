@@ -30,6 +30,7 @@ fn two_commands_turn_three_tables_into_scores() {
     let (printed, said) =
         (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
     assert!(done.status.success(), "{printed}\n{said}");
+    assert!(!said.contains("warning"), "{said}");
     // The noise in the bins changes the figures, and with them the first alerts.
     let promised = block(README, "text");
     let read_figures = |text: &str| -> Vec<f64> {

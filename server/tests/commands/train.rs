@@ -112,6 +112,41 @@ fn the_model_uses_all_rows_and_a_second_training_compares_it() {
 }
 
 #[test]
+fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
+    let folder = TrainingFolder::new();
+    for (bank, name) in ["a", "b", "c"].into_iter().enumerate() {
+        let line = |row: usize| {
+            let (amount, noise) = ((row * 7919 + bank * 331) % 1000, row * row * 31 % 97);
+            format!(
+                "{name}{row},2026-05-{:02},{amount},{noise},{}\n",
+                1 + row / 40,
+                u8::from(amount >= 800)
+            )
+        };
+        folder.0.write(
+            &format!("{name}.csv"),
+            &format!("id,day,amount,noise,fraud\n{}", String::from_iter((0..1200).map(line))),
+        );
+    }
+    let (printed, said) = folder.run(&format!("{TABLES} --target fraud --trees 2 --epsilon 3"), 0);
+    let place = |words| said.find(words).unwrap_or_else(|| panic!("{words}: {said}"));
+    let order =
+        ["plan: 3 banks train 2 private trees", "rows of the rarer class", "training the model"]
+            .map(place);
+    assert!(order.is_sorted() && said.matches("warning").count() == 1, "{said}");
+    let page = folder.read("model.html");
+    for words in
+        ["These are the rows dated from 2026-05-25.", "In average precision, the joint model is"]
+    {
+        assert!(printed.contains(words) && page.contains(words), "{printed}");
+    }
+    let (_, ranking) = page.split_once("share of the contributions").unwrap();
+    assert!(page.contains("Calibration") && ranking.find("amount") < ranking.find("noise"));
+    assert!(!folder.0.run("card model.json").contains("| noise | 0."));
+    assert!(folder.0.run("model evaluate model.json a.csv").contains("on these rows: amount"));
+}
+
+#[test]
 fn two_trainings_give_equal_trees_only_with_the_same_seed() {
     let folder = TrainingFolder::new();
     let train = |seed: Option<&str>| {

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
+import warnings
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from decimal import Decimal
 from typing import Any
@@ -39,7 +41,7 @@ def to_frame(data: Any) -> _core.Frame:
         data = _replace_polars_types(data)
     if hasattr(data, "__arrow_c_stream__"):
         try:
-            return _core.Frame.of_arrow(data)
+            frame = _core.Frame.of_arrow(data)
         except ImportError:
             # pandas needs pyarrow for it, and goes on without.
             pass
@@ -47,6 +49,11 @@ def to_frame(data: Any) -> _core.Frame:
             if not hasattr(data, "iloc") or data.ndim != 2 or not data.columns.is_unique:
                 raise
             return _core.Frame.of_arrow(_replace_pandas_types(data))
+        else:
+            if not hasattr(data, "__len__") and frame.shape[0] == 0:
+                why = "the stream has no rows. It can be read only once, so use a table for a second call"
+                warnings.warn(why, stacklevel=3)
+            return frame
     if hasattr(data, "columns") and hasattr(data, "__getitem__"):
         data = {name: data[name] for name in data.columns}
     if not isinstance(data, Mapping):
@@ -167,3 +174,16 @@ def _is_missing(value: Any) -> bool:
 
 def _text(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def _parse_labels(names: Sequence[str]) -> Any:
+    """Returns a model's classes as booleans or numbers if they all have that form, and otherwise as text."""
+    if sorted(name.lower() for name in names) == ["false", "true"]:
+        return np.array([name.lower() == "true" for name in names])
+    for kind in (int, float):
+        with suppress(ValueError):
+            numbers = np.array([kind(name) for name in names])
+            # Codes such as "007" stay text.
+            if [str(number).removesuffix(".0") for number in numbers.tolist()] == list(names):
+                return numbers
+    return np.array(names)

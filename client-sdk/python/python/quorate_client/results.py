@@ -20,7 +20,7 @@ import numpy as np
 import numpy.typing as npt
 
 from . import _core, binary
-from .frames import to_frame
+from .frames import _parse_labels, to_frame
 from .schema import Schema, _schema_file
 
 if TYPE_CHECKING:
@@ -272,7 +272,7 @@ class Model:
 
     @cached_property
     def _scorer(self) -> _core.Scorer:
-        return _core.Scorer(json.dumps(self.document))
+        return _core.Scorer(json.dumps(self.document), self._dump_covers())
 
     @property
     def classes(self) -> list[str]:
@@ -396,6 +396,24 @@ class Model:
             scores = self._scorer.scores(to_frame(data), own)
         return np.frombuffer(scores, dtype=np.float64).reshape(-1, len(self.classes) or 1)
 
+    def predict_proba(
+        self, data: Any, *, schema: Schema | str | PathLike[str] | None = None
+    ) -> npt.NDArray[np.float64]:
+        """Returns `scores` if they are probabilities. The columns follow `classes`, so the positive class is the last."""
+        if not self.classes or '"svm":' in json.dumps(self.document["workload"]):
+            raise ValueError("this model gives no probabilities; use predict or scores")
+        return self.scores(data, schema=schema)
+
+    def predict(
+        self, data: Any, *, schema: Schema | str | PathLike[str] | None = None
+    ) -> npt.NDArray[Any]:
+        """Returns each row's likeliest class, or its predicted number. For a rare class, use `alerts`.
+
+        Classes such as `1` and `true` are numbers and booleans, and all others are texts.
+        """
+        scores = self.scores(data, schema=schema)
+        return _parse_labels(self.classes)[scores.argmax(axis=1)] if self.classes else scores[:, 0]
+
     def adapt(
         self,
         data: Any,
@@ -413,8 +431,7 @@ class Model:
 
         Args:
             data: Your labelled rows, with all your columns.
-            validation: Labelled rows that this model has not seen. The default is the part of `data` that the joint
-                training held out.
+            validation: Labelled rows that this model has not seen. The default is the newest part of `data`.
             schema: Your `Schema`, or its file, which maps the tables to this model's columns.
             categorical: Own columns that hold codes.
             ignore: Own columns to omit, such as those that are filled in only after a case is known.
@@ -449,28 +466,18 @@ class Model:
         """
         if (precision, number, share).count(None) != 2:
             raise ValueError("choose alerts by one of precision, number and share")
-        # A stream can be read only once.
-        frame = to_frame(data)
-        scores = self.scores(frame, schema=schema)[:, -1]
         if amount is not None and len(self.classes) != 2:
             raise ValueError("amount needs a target with two classes")
-        ranks = scores
-        if amount is not None:
-            with _schema_file(schema) as own:
-                ranks = scores * _core.amounts(frame, amount, own)
-        order = np.argsort(-ranks, kind="stable")
-        if precision is not None:
-            least, _ = _core.threshold(json.dumps(self.document), f"precision={precision}")
-            return order[scores[order] >= least]
-        most = number if number is not None else math.ceil((share or 0.0) * len(scores))
-        return order[:most]
+        with _schema_file(schema) as own:
+            rows = self._scorer.alerts(to_frame(data), own, (precision, number, share), amount)
+        return np.array(rows, dtype=np.int64)
 
     def reasons(
         self, data: Any, count: int = 3, *, schema: Schema | str | PathLike[str] | None = None
     ) -> list[str]:
         """Returns the `count` columns that changed each row's score most, as `quorate predict` writes them."""
-        texts: list[str] = self._explain(data, count, schema)["texts"]
-        return texts
+        with _schema_file(schema) as own:
+            return self._scorer.explain(to_frame(data), own, count)[2]
 
     def contributions(
         self, data: Any, *, schema: Schema | str | PathLike[str] | None = None
@@ -480,15 +487,11 @@ class Model:
         `(start)` is the base value of all rows. For boosted trees these are the Shapley values of XGBoost's
         `pred_contribs`.
         """
-        found = self._explain(data, 0, schema)
-        names = [*found["features"], "(start)"]
-        values = np.array(found["rows"], dtype=np.float64).reshape(-1, len(names))
-        return dict(zip(names, values.T, strict=True))
-
-    def _explain(self, data: Any, count: int, schema: Schema | str | PathLike[str] | None) -> Any:
-        model, covers = json.dumps(self.document), self._dump_covers()
         with _schema_file(schema) as own:
-            return json.loads(_core.reasons(model, to_frame(data), count, own, covers))
+            features, found, _ = self._scorer.explain(to_frame(data), own, 0)
+        names = [*features, "(start)"]
+        values = np.frombuffer(found, dtype=np.float64).reshape(-1, len(names)).copy()
+        return dict(zip(names, values.T, strict=True))
 
     def suspicious(self, data: Any) -> list[dict[str, Any]]:
         """Returns the rows of a frame that may have been poisoned, as `quorate party check-rows` does.

@@ -14,7 +14,7 @@ import warnings
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import date
-from itertools import pairwise
+from itertools import compress, pairwise
 from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -22,8 +22,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
-from .frames import _is_missing
+from .frames import to_frame
 from .jobs import JobSpec
+from .schema import _schema_file
+from .training import SchemaSource
 
 if TYPE_CHECKING:
     from .party import Job
@@ -117,17 +119,12 @@ class RiskCounts:
         return cls(**fields | {"cells": np.array(fields["cells"], dtype=np.float64)})
 
 
-def _spell_key(value: Any) -> str | None:
+def _spell_key(cell: str | None) -> str | None:
     """Returns a key in the spelling that all parties hash, or `None` if it is missing."""
-    if _is_missing(value):
-        return None
-    if isinstance(value, float):
-        if not value.is_integer() or abs(value) >= 2**53:
-            raise ValueError(f"the key {value} is not an exact integer; read its column as text")
-        value = int(value)
-    text = str(value).strip().casefold()
-    # One party's reader may take 007 for a number, while another keeps the text.
-    return (text.lstrip("0") or "0") if text.isdecimal() else text or None
+    text = (cell or "").casefold()
+    # One party's reader may take 007 for a number, while another keeps the text or writes 7.0.
+    whole = re.fullmatch(r"0*([0-9]+?)(\.0+)?", text)
+    return whole[1] if whole else text or None
 
 
 def _hash_keys(job: str, keys: list[str], cells: int) -> npt.NDArray[np.int64]:
@@ -135,42 +132,29 @@ def _hash_keys(job: str, keys: list[str], cells: int) -> npt.NDArray[np.int64]:
     return np.array([int.from_bytes(digest[:8]) % cells for digest in digests], dtype=np.int64)
 
 
-def _find_column(data: Any, name: str) -> Any:
-    try:
-        return data[name]
-    except (TypeError, KeyError) as error:
-        raise ValueError(f"expected a frame in memory that has the column {name!r}") from error
+def _read_columns(
+    data: Any, schema: SchemaSource | None, key: str, labels: list[str], times: list[str]
+) -> tuple[list[str | None], list[list[str | None]], list[Times]]:
+    """Returns the keys, and the columns of labels and of times."""
+    with _schema_file(schema) as own:
+        (keys, *texts), stamps = to_frame(data).read_columns(own, [key, *labels], times)
+    moments = [np.array(column, dtype=np.int64).view("datetime64[us]") for column in stamps]
+    return [_spell_key(cell) for cell in keys], texts, moments
 
 
-def _read_column(data: Any, name: str) -> npt.NDArray[Any]:
-    column = _find_column(data, name)
-    # An array of numpy would turn integers with a gap into floats.
-    for method in ("to_pylist", "to_list", "tolist"):
-        if hasattr(column, method):
-            return np.array(getattr(column, method)(), dtype=object)
-    return np.array(column, dtype=object)
+def _find_frauds(labels: list[str | None], target: str, positive: Any) -> npt.NDArray[np.bool_]:
+    def spell(label: str | None) -> str | None:
+        text = _spell_key(label)
+        return {"true": "1", "false": "0"}.get(text or "", text)
 
-
-def _read_times(data: Any, name: str) -> Times:
-    column = _find_column(data, name)
-    is_zoned = getattr(getattr(column, "dtype", None), "tz", None) is not None
-    times = np.asarray(column, dtype="datetime64[us]" if is_zoned else None)
-    if times.dtype.kind != "M" and times.size > 0:
-        raise TypeError(f"column {name} holds no times; convert it, as `pandas.to_datetime` does")
-    return times.astype("datetime64[us]")
-
-
-def _find_frauds(labels: npt.NDArray[Any], target: str, positive: Any) -> npt.NDArray[np.bool_]:
-    classes = {label for label in labels if not _is_missing(label)}
-    if len(classes - {positive}) > 1 or any(
-        isinstance(label, str) != isinstance(positive, str) for label in classes
-    ):
-        found = ", ".join(sorted(map(repr, classes))[:5])
+    spelled, wanted = {label: spell(label) for label in set(labels)}, spell(str(positive))
+    if len(set(spelled.values()) - {None, wanted}) > 1:
+        found = ", ".join(sorted(repr(label) for label in spelled if label)[:5])
         raise ValueError(
             f"column {target} holds {found}, but needs {positive!r} and one other class; "
             "pass the class of frauds as `positive`"
         )
-    return np.array([not _is_missing(label) and label == positive for label in labels], dtype=bool)
+    return np.array([spelled[label] == wanted for label in labels], dtype=bool)
 
 
 def _check_job(job: Job, key: str, period: str) -> int:
@@ -199,6 +183,7 @@ def count_risk(
     target: str,
     positive: Any = 1,
     reported: str | None = None,
+    schema: SchemaSource | None = None,
 ) -> RiskCounts:
     """Takes part in a `RiskTable` job with the frauds of one period, and returns the counts of all parties.
 
@@ -207,7 +192,7 @@ def count_risk(
 
     Args:
         job: The job, from `Party.open`.
-        data: A frame with this party's rows. Those of other periods, and those without a key, do not count.
+        data: A table with this party's rows. Those of other periods, and those without a key, do not count.
         key: The column that you agree to be counted by. The job must name the same.
         period: The period that you agree to count. The job must name the same.
         time: Column with the time of each row. Times without a zone are UTC.
@@ -215,16 +200,18 @@ def count_risk(
         positive: The label of a fraud.
         reported: Column with the time at which a fraud became known. Pass it if you count later than `label_days`
             after the period, or the counts contain labels that were not known yet.
+        schema: Your `Schema`, or its file, which maps the table's names, values and time zones.
     """
     (start, end), label_days = _find_bounds(period), _check_job(job, key, period)
-    times, labels = _read_times(data, time), _read_column(data, target)
+    moments = [time] if reported is None else [time, reported]
+    spelled, (labels,), (times, *reports) = _read_columns(data, schema, key, [target], moments)
     is_within = (start <= times) & (times < end)
     is_counted = _find_frauds(labels, target, positive) & is_within
-    if all(map(_is_missing, labels[is_within])):
+    if not any(compress(labels, is_within)):
         warnings.warn(f"you have no labelled row in {period}, so you add no fraud", stacklevel=2)
-    if reported is not None:
-        is_counted &= _read_times(data, reported) < end + label_days
-    keys = [own for own in map(_spell_key, _read_column(data, key)[is_counted]) if own is not None]
+    for report in reports:
+        is_counted &= report < end + label_days
+    keys = [own for own in compress(spelled, is_counted) if own is not None]
     cells, unit = job.spec["dim"], math.floor((job._noise or {})["clip"])
     counts = np.bincount(_hash_keys(job.id, keys, cells), minlength=cells)
     job._core.charge(job.id, period)
@@ -243,7 +230,12 @@ def _find_expiries(tables: list[RiskCounts], periods: int) -> Times:
 
 
 def look_up_risk(
-    tables: Iterable[RiskCounts], data: Any, *, time: str, periods: int = 1
+    tables: Iterable[RiskCounts],
+    data: Any,
+    *,
+    time: str,
+    periods: int = 1,
+    schema: SchemaSource | None = None,
 ) -> npt.NDArray[np.float64]:
     """Returns for each row the frauds that all parties saw for its key, with noise. Nothing is sent.
 
@@ -252,9 +244,10 @@ def look_up_risk(
 
     Args:
         tables: The results of `count_risk` for one key.
-        data: A frame with the key's column.
+        data: A table with the key's column.
         time: Column with the time of each row. Times without a zone are UTC.
         periods: Number of periods to add up.
+        schema: As in `count_risk`.
     """
     ordered = sorted(tables, key=lambda table: table.known)
     if not ordered or periods < 1:
@@ -268,8 +261,8 @@ def look_up_risk(
                 f"the tables of {earlier.key} in {earlier.period} and of {later.key} in {later.period} do not fit "
                 "together; pass one table for each period, all of one key"
             )
-    times, positions = _read_times(data, time), dict[str | None, int]()
-    spelled = map(_spell_key, _read_column(data, ordered[0].key))
+    spelled, _, (times,) = _read_columns(data, schema, ordered[0].key, [], [time])
+    positions = dict[str | None, int]()
     keys = np.array([positions.setdefault(key, len(positions)) for key in spelled], dtype=np.int64)
     seen = np.searchsorted(
         np.array([table.known for table in ordered], times.dtype), times, "right"

@@ -42,7 +42,7 @@ from sklearn.utils.multiclass import unique_labels
 from sklearn.utils.validation import _num_samples, check_is_fitted, validate_data
 
 from . import _core
-from .frames import _column, to_frame
+from .frames import _column, _parse_labels, to_frame
 from .party import Job
 from .schema import Schema
 
@@ -522,19 +522,6 @@ class ModelColumns(TransformerMixin, BaseEstimator):
         frame = to_frame(X)
         found = np.frombuffer(_core.inputs(self.model, frame), dtype=np.float64)
         return found.reshape(frame.shape[0], -1)
-
-
-def _parse_labels(names: Sequence[str]) -> Array:
-    """Returns a model's classes as booleans or numbers if they all have that form, and otherwise as text."""
-    if sorted(name.lower() for name in names) == ["false", "true"]:
-        return np.array([name.lower() == "true" for name in names])
-    for kind in (int, float):
-        with suppress(ValueError):
-            numbers = np.array([kind(name) for name in names])
-            # Codes such as "007" stay text.
-            if [_text(number) for number in numbers.tolist()] == list(names):
-                return numbers
-    return np.array(names)
 
 
 def _find_training(document: Mapping[str, Any]) -> Any:

@@ -187,7 +187,7 @@ def train(
         schema: The schema, or a list with one for each table. By default it is inferred.
         out: File for the model. The report page goes beside it, with the ending `.html`.
         identifier: Column that identifies a row, if the tables hold different columns of the same people.
-        flags: Other flags of `quorate train`, such as `rounds=50`, `ignore=["fold"]` or `exact=True`.
+        flags: Other flags of `quorate train`, such as `trees=50`, `ignore=["fold"]` or `exact=True`.
     """
     if target is None and schema is None:
         raise TypeError("train needs the column to predict (target), or a schema")

@@ -7,9 +7,7 @@ use quorate_protocols::workload::{
 
 use super::super::LearnError;
 use super::super::boost::{Ensemble, trees};
-use super::super::compare::{ModelQuality, measure_rmse};
 use super::super::data::Dataset;
-use super::super::held_out::{Bins, Evaluation};
 use super::super::model_file::leanings;
 use super::super::plaintext_reference::{alone, train_alone_until};
 use super::report::CandidateFigures;
@@ -46,14 +44,11 @@ pub(super) struct Measured {
     /// The trees of each output that the party has trained.
     pub(super) own_trees: u32,
     pub(super) figures: CandidateFigures,
-    /// The alerts and the calibration, for two classes without weights.
-    pub(super) evaluation: Option<Evaluation>,
 }
 
 pub(super) struct Trainer<'a> {
     pub(super) spec: &'a BoostSpec,
     pub(super) joint: Ensemble,
-    pub(super) validation: &'a Dataset,
 }
 
 impl Trainer<'_> {
@@ -61,16 +56,22 @@ impl Trainer<'_> {
     pub(super) fn compare(
         &self,
         training: &Dataset,
+        validation: &Dataset,
         tell: &mut dyn FnMut(AdaptEvent),
     ) -> Result<[Measured; 4], LearnError> {
         tell(AdaptEvent::Step("training your own trees"));
-        let own = self.grow(&self.spec.clone().into(), 0, training)?;
-        let average = self.measure(self.joint.average(self.spec, &own.ensemble), own.own_trees)?;
+        let own = self.grow(&self.spec.clone().into(), 0, training, validation)?;
+        let average =
+            self.measure(self.joint.average(self.spec, &own.ensemble), own.own_trees, validation)?;
         tell(AdaptEvent::Step("training your own trees on top of the joint model"));
         let joint = self.joint.align(self.spec, &own.ensemble);
-        let stacked =
-            self.grow(&joint.to_continuation(self.spec), joint.count_trees(self.spec), training)?;
-        Ok([self.measure(joint, 0)?, own, average, stacked])
+        let stacked = self.grow(
+            &joint.to_continuation(self.spec),
+            joint.count_trees(self.spec),
+            training,
+            validation,
+        )?;
+        Ok([self.measure(joint, 0, validation)?, own, average, stacked])
     }
 
     /// Trains a candidate with so many own trees on other rows.
@@ -89,7 +90,7 @@ impl Trainer<'_> {
         let trees = if kept == Candidate::Stacked { 1 } else { own_trees };
         let own = train(BoostSpec { trees, ..spec.clone() }.into())?;
         match kept {
-            Candidate::Joint => Ok(self.joint.align(&spec, &own)),
+            Candidate::Joint | Candidate::Old => Ok(self.joint.align(&spec, &own)),
             Candidate::Own => Ok(own),
             Candidate::Average => Ok(self.joint.average(&spec, &own)),
             Candidate::Stacked => train(self.joint.align(&spec, &own).to_continuation(&spec)),
@@ -102,6 +103,7 @@ impl Trainer<'_> {
         workload: &Workload,
         inherited: u32,
         rows: &Dataset,
+        validation: &Dataset,
     ) -> Result<Measured, LearnError> {
         let (spec, mut best, mut counts) =
             (find_spec(workload)?, None::<Measured>, TREE_COUNTS.as_slice());
@@ -110,7 +112,7 @@ impl Trainer<'_> {
             if boost.chosen(spec).len() < (inherited + count) as usize * spec.outputs() {
                 return Ok(false);
             }
-            let found = self.measure(Ensemble::new(spec, boost), *count)?;
+            let found = self.measure(Ensemble::new(spec, boost), *count, validation)?;
             if best.as_ref().is_some_and(|best| best.figures.loss() <= found.figures.loss()) {
                 return Ok(true);
             }
@@ -120,20 +122,19 @@ impl Trainer<'_> {
         best.ok_or(LearnError::State)
     }
 
-    fn measure(&self, ensemble: Ensemble, own_trees: u32) -> Result<Measured, LearnError> {
-        let (rows, schema) = (self.validation, &self.spec.schema);
+    fn measure(
+        &self,
+        ensemble: Ensemble,
+        own_trees: u32,
+        rows: &Dataset,
+    ) -> Result<Measured, LearnError> {
         let (workload, state) = ensemble.to_model(self.spec);
         let scores = leanings(&workload, &DEFAULT_CODE, &state, rows)?;
-        let figures = match &self.spec.real {
-            Some(target) => {
-                CandidateFigures::Number { rmse: measure_rmse(&scores, (rows, schema), target) }
-            }
-            None => CandidateFigures::Classes(ModelQuality::measure(&scores, (rows, schema))),
-        };
-        let has_alerts = schema.classes.len() == 2 && schema.find_weight().is_none();
-        let evaluation =
-            has_alerts.then(|| Bins::HELD_OUT.evaluate(&scores, rows.weighted_labels()));
-        Ok(Measured { ensemble, own_trees, figures, evaluation })
+        Ok(Measured {
+            ensemble,
+            own_trees,
+            figures: CandidateFigures::measure(&workload, &scores, rows)?,
+        })
     }
 }
 

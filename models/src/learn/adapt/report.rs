@@ -3,13 +3,14 @@
 use std::fmt;
 
 use quorate_protocols::text::Clean;
-use quorate_protocols::workload::BoostSpec;
+use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::{Deserialize, Serialize};
 
-use super::super::compare::ModelQuality;
+use super::super::LearnError;
+use super::super::compare::{ModelQuality, measure_rmse};
 use super::super::data::Dataset;
 use super::candidates::Measured;
-use super::count_cases;
+use super::{Contest, count_cases};
 
 /// A way to use a joint model beside a party's own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +25,19 @@ pub enum Candidate {
     Average,
     /// Own trees that start from the joint model's log-odds.
     Stacked,
+    /// The model that is in use.
+    Old,
+}
+
+/// Whether the joint model has seen the validation rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Seen {
+    No,
+    /// Only the user says so.
+    AssumedNot,
+    /// Last month's joint model stands in for it, and has not.
+    StandInNot,
+    Perhaps,
 }
 
 impl Candidate {
@@ -37,6 +51,7 @@ impl fmt::Display for Candidate {
             Self::Own => "your own trees",
             Self::Average => "the average of both",
             Self::Stacked => "your trees on top of the joint model",
+            Self::Old => "the model in use",
         })
     }
 }
@@ -49,6 +64,18 @@ pub(super) enum CandidateFigures {
 }
 
 impl CandidateFigures {
+    pub(super) fn measure(
+        workload: &Workload,
+        scores: &[Vec<f64>],
+        rows: &Dataset,
+    ) -> Result<Self, LearnError> {
+        let schema = workload.schema().ok_or(LearnError::State)?;
+        Ok(match workload.real_target() {
+            Some(target) => Self::Number { rmse: measure_rmse(scores, (rows, schema), target) },
+            None => Self::Classes(ModelQuality::measure(scores, (rows, schema))),
+        })
+    }
+
     /// With a few dozen cases, the log loss depends less on chance than the average precision does.
     pub(super) const fn loss(&self) -> f64 {
         match self {
@@ -68,7 +95,7 @@ impl CandidateFigures {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub(super) struct CandidateLine {
     name: Candidate,
     own_trees: u32,
@@ -77,7 +104,7 @@ pub(super) struct CandidateLine {
 }
 
 /// What an adaptation has compared, and what it has kept.
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub struct AdaptReport {
     pub(super) kept: Candidate,
     /// The inputs that the joint model lacks.
@@ -87,16 +114,20 @@ pub struct AdaptReport {
     positives: Option<usize>,
     /// Whether the joint model has not seen the validation rows.
     pub(super) unseen: bool,
-    /// Whether only the user says so.
     #[serde(skip)]
-    pub(super) is_given: bool,
+    seen: Seen,
+    /// How the validation rows were chosen.
+    pub(super) rows_chosen: String,
+    /// Why the model in use stays.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    objection: Option<String>,
     pub(super) candidates: Vec<CandidateLine>,
 }
 
 impl AdaptReport {
     pub(super) fn new(
         own_columns: Vec<String>,
-        (validation, unseen): (&Dataset, bool),
+        contest: &Contest,
         spec: &BoostSpec,
         found: &[Measured; 4],
     ) -> Self {
@@ -106,17 +137,30 @@ impl AdaptReport {
             figures: found.figures,
         };
         let candidates: Vec<_> = Candidate::ALL.into_iter().zip(found).map(line).collect();
-        // On rows that it has seen, a win of the joint model means nothing.
-        let eligible = candidates.iter().filter(|line| unseen || line.name != Candidate::Joint);
-        let best = eligible.min_by(|a, b| a.figures.loss().total_cmp(&b.figures.loss()));
+        let best = candidates.iter().min_by(|a, b| a.figures.loss().total_cmp(&b.figures.loss()));
         Self {
-            kept: best.map_or(Candidate::Stacked, |best| best.name),
+            kept: best.map_or(Candidate::Joint, |best| best.name),
             own_columns,
-            validation_rows: validation.rows,
-            positives: count_cases(validation, spec),
-            unseen,
-            is_given: false,
+            validation_rows: contest.validation.rows,
+            positives: count_cases(&contest.validation, spec),
+            unseen: contest.seen != Seen::Perhaps,
+            seen: contest.seen,
+            rows_chosen: contest.choice.clone(),
+            objection: None,
             candidates,
+        }
+    }
+
+    /// Adds the model in use. It stays if there is an `objection` to the best other candidate.
+    pub(super) fn add_old(&mut self, figures: Option<CandidateFigures>, objection: Option<String>) {
+        self.candidates.extend(figures.map(|figures| CandidateLine {
+            name: Candidate::Old,
+            own_trees: 0,
+            figures,
+        }));
+        if let Some(why) = objection {
+            self.objection = Some(format!("{} came first, but {why}", self.kept));
+            self.kept = Candidate::Old;
         }
     }
 }
@@ -127,16 +171,16 @@ impl fmt::Display for AdaptReport {
             if self.own_columns.is_empty() { "none".into() } else { self.own_columns.join(", ") };
         writeln!(f, "Your own columns: {}", Clean(&columns))?;
         let cases = self.positives.map_or(String::new(), |cases| format!(" with {cases} cases"));
-        let seen = match (self.unseen, self.is_given) {
-            (_, true) => "is assumed not to have seen",
-            (true, _) => "has not seen",
-            _ => "MAY HAVE SEEN",
+        let seen = match self.seen {
+            Seen::No => "the joint model has not seen",
+            Seen::AssumedNot => "the joint model is assumed not to have seen",
+            Seen::StandInNot => {
+                "last month's joint model has not seen; it stands in for the new one"
+            }
+            Seen::Perhaps => "the joint model MAY HAVE SEEN",
         };
-        write!(
-            f,
-            "On {} rows{cases} that the joint model {seen}:\n{:36}",
-            self.validation_rows, ""
-        )?;
+        let (rows, choice) = (self.validation_rows, &self.rows_chosen);
+        write!(f, "On {rows} rows{cases}, {choice}, which {seen}:\n{:36}", "")?;
         let headings = self.candidates[0].figures.list();
         headings.iter().try_for_each(|(heading, _)| write!(f, " {heading:>9}"))?;
         for CandidateLine { name, figures, .. } in &self.candidates {
@@ -144,7 +188,9 @@ impl fmt::Display for AdaptReport {
             figures.list().iter().try_for_each(|(_, value)| write!(f, " {value:9.4}"))?;
         }
         let (measure, _) = headings[headings.len() - 1];
-        let among = if self.unseen { "" } else { " of those with your trees" };
-        write!(f, "\nKept for the lowest {measure}{among}: {}", self.kept)
+        match &self.objection {
+            Some(why) => write!(f, "\nKept: {}; {}", self.kept, Clean(why)),
+            None => write!(f, "\nKept for the lowest {measure} of the new models: {}", self.kept),
+        }
     }
 }

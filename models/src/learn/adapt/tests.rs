@@ -138,13 +138,38 @@ fn the_report_says_whether_the_joint_model_may_have_seen_the_rows() {
     assert!(
         warnings.contains(&SEEN_ROWS.to_owned()) && report.to_string().contains("MAY HAVE SEEN")
     );
-    assert_eq!(model.evaluation(), None);
+    assert_eq!((model.evaluation(), report.rows_chosen.as_str()), (None, "drawn at random"));
     let (model, report) = run(&joint, 1500, Some(payments(2, 700))).0.unwrap();
     assert_eq!((report.unseen, model.evaluation().map(|known| known.rows)), (true, Some(700)));
     let error = run(&joint, 1500, Some(payments(2, 20))).0.unwrap_err().to_string();
     assert!(error.starts_with("the 20 validation rows with"), "{error}");
     let error = run(&joint, 1500, Some(payments(1, 700))).0.unwrap_err().to_string();
     assert!(error.starts_with("700 of the 700 validation rows are also training rows"), "{error}");
+}
+
+#[test]
+fn later_rows_judge_and_the_schema_file_decides_the_own_columns() {
+    let joint = train_joint(|spec| spec);
+    let text = payments(1, 1500);
+    let more = |at: usize| match at {
+        0 => "day,card,secret,branch".to_owned(),
+        _ => format!("2026-05-{:02},{},{},{}", 1 + (at - 1) / 50, at / 3, at % 11, at % 4),
+    };
+    let text =
+        text.lines().enumerate().map(|(at, line)| format!("{},{line}\n", more(at))).collect();
+    let schema = "customer = 'card'\nignore.secret = true\ncolumns = [{ name = 'branch', kind.category.levels = ['0', '1'] }]";
+    let input = AdaptInput {
+        table: origin(text),
+        validation: None,
+        options: ReadOptions::default(),
+        schema: SchemaDocument::parse(schema, "schema").unwrap(),
+        hints: Hints::default(),
+        kept: Vec::new(),
+    };
+    let (model, report) = adapt(&joint, &input, &mut drop).unwrap();
+    assert_eq!(report.rows_chosen, "dated from 2026-05-22, of new customers");
+    assert_eq!(report.own_columns, ["branch", "device"]);
+    assert_eq!(model.schema().unwrap().category("branch").unwrap().1.as_ref(), ["0", "1"]);
 }
 
 #[test]

@@ -108,6 +108,14 @@ impl Ensemble {
         Ok(self)
     }
 
+    /// Returns for each number the share of its bins that lie below the centre of its range.
+    pub(in super::super) fn list_low_shares(&self) -> impl Iterator<Item = f64> {
+        let share = |cuts: &Vec<u32>| {
+            cuts.partition_point(|cut| *cut < Buckets::place(0.0)) as f64 / cuts.len() as f64
+        };
+        self.cuts.iter().map(share)
+    }
+
     /// Returns the number of trees of each output.
     pub(in super::super) fn count_trees(&self, spec: &BoostSpec) -> u32 {
         u32::try_from(self.trees.len() / spec.outputs()).unwrap_or(u32::MAX)

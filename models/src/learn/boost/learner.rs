@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::super::LearnError;
 use super::super::blocks::{BlockSource, RowBlocks};
+use super::super::compare::make_own_training;
 use super::super::data::Dataset;
 use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
@@ -215,14 +216,8 @@ impl Learner for BoostLearner {
             return Ok(None);
         }
         let (seen, held_out) = split(spec, data)?;
-        // As many trees as the joint model has, which may have ended early.
-        let grown = trees(state)?.chosen(spec).len() / spec.outputs();
-        let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
-        let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
-        // A party on its own needs no sealing, and would search all thresholds.
-        let own = if own.is_private() { own.with_exact_defaults() } else { own };
-        let own = if own.is_sealed() { own.into_exact() } else { own };
-        Ok(Some(HeldOutParts { seen, held_out, own: Workload::Boost(own) }))
+        let own = make_own_training(&spec.clone().into(), state)?;
+        Ok(Some(HeldOutParts { seen, held_out, own }))
     }
 
     /// With a fifth of the trees that there are, if it is left open how many.

@@ -265,7 +265,8 @@ fn table(columns: &[DrawnColumn]) -> Table {
 }
 
 #[test]
-fn schemas_leave_out_identifiers_and_nothing_else() {
+fn schemas_leave_out_identifiers_and_times_and_nothing_else() {
+    const TIMES: [&str; 2] = ["created_ts", "feld_22"];
     let mut wrong = Vec::new();
     for seed in 0..16 {
         let columns = payments(seed);
@@ -282,8 +283,14 @@ fn schemas_leave_out_identifiers_and_nothing_else() {
         }
         for DrawnColumn { name, cells } in ordinary.iter().filter(|column| !has(column.name)) {
             let why = left_out.iter().find(|out| out.column == *name);
-            wrong.push(format!("seed {seed}: {name} is missing, such as {:?}: {why:?}", cells[0]));
+            if !why.is_some_and(|out| TIMES.contains(name) && out.why.contains("since 1970")) {
+                wrong.push(format!(
+                    "seed {seed}: {name} is missing, such as {:?}: {why:?}",
+                    cells[0]
+                ));
+            }
         }
+        assert!(!TIMES.into_iter().any(has));
     }
     assert!(wrong.is_empty(), "{} wrong:\n{}", wrong.len(), wrong.join("\n"));
 }

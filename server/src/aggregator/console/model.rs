@@ -31,7 +31,7 @@ pub(super) fn render(model: &ModelDocument) -> anyhow::Result<String> {
         model.job.to_string()
     )?;
     part += &render_quality(model);
-    let importance = model.importance()?;
+    let importance = quorate_client::plots::list_gains(model)?;
     if !importance.is_empty() {
         let rows = importance.into_iter().take(COLUMNS);
         let rows = rows.map(|(column, share)| [column, format!("{share:.3}")]);

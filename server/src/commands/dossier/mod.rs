@@ -17,7 +17,7 @@ use quorate_service::say;
 pub(super) use claims::{Dossier, LocalRun, StatedClaims};
 use sources::Sources;
 
-use super::output_file::output_file;
+use super::output_file::OutputArg as _;
 
 /// Arguments of `quorate dossier`.
 #[derive(Debug, Args)]
@@ -27,7 +27,7 @@ pub(super) struct DossierArgs {
     #[arg(required = true, value_name = "JOB")]
     jobs: Vec<String>,
     /// Output file for the report: a self-contained, printable HTML page.
-    #[arg(long, value_name = "FILE.html", required_unless_present = "json", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.html", required_unless_present = "json", output_file())]
     out: Option<PathBuf>,
     #[command(flatten)]
     said: StatedClaims,

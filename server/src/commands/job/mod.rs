@@ -30,7 +30,7 @@ use quorate_service::commands::operator_args::{
 use quorate_service::say;
 use serde_json::Value;
 
-use super::output_file::output_file;
+use super::output_file::OutputArg as _;
 use crate::commands::job_ids::{id_in, one_job, short};
 use crate::commands::model::compare::check_new_is_better;
 
@@ -89,10 +89,10 @@ enum JobAction {
         #[arg(long)]
         round: Option<u32>,
         /// Output file for the complete result in JSON. `quorate predict` and `quorate card` read this file.
-        #[arg(long, value_name = "FILE.json", value_parser = output_file())]
+        #[arg(long, value_name = "FILE.json", output_file())]
         out: Option<PathBuf>,
         /// Output file for the job with the best settings, after a tuning job.
-        #[arg(long, value_name = "FILE.toml", value_parser = output_file())]
+        #[arg(long, value_name = "FILE.toml", output_file())]
         next: Option<PathBuf>,
         /// Exit with status 3 unless the new model has won the comparison.
         #[arg(long)]

@@ -33,7 +33,7 @@ pub(in crate::commands) struct TrainingFlags {
     #[arg(long, value_parser = list_schemes(), hide_possible_values = true)]
     pub(in crate::commands) scheme: Option<String>,
     /// Number of training rounds, trees, or passes over the rows. The default depends on the model.
-    #[arg(long)]
+    #[arg(long, alias = "trees")]
     pub(in crate::commands) rounds: Option<u32>,
     /// Fraction of its rows that every party excludes from training to measure the model, from 0.01
     /// to 0.5.
@@ -68,7 +68,7 @@ pub(in crate::commands) struct TrainingFlags {
     monotone: Vec<(String, i8)>,
     /// Number of levels of splits of a tree; for boosted trees from 1 to 12.
     #[arg(long, value_name = "LEVELS")]
-    depth: Option<u32>,
+    pub(in crate::commands) depth: Option<u32>,
     /// Factor by which each boosted tree, or each step of another model, is scaled.
     #[arg(long, value_name = "FACTOR")]
     learning_rate: Option<f64>,
@@ -102,12 +102,6 @@ fn parse_direction(text: &str) -> Result<(String, i8), &'static str> {
 }
 
 impl TrainingFlags {
-    /// Returns the defaults, except for the number of trees, their depth and the validation rows.
-    pub(in crate::commands) fn keep_size(&self) -> Self {
-        let Self { rounds, depth, validation_fraction, .. } = *self;
-        Self { rounds, depth, validation_fraction, ..Self::default() }
-    }
-
     /// Returns whether the scheme's key is shared among the parties and one authority.
     pub(in crate::commands) fn has_threshold_key(&self) -> bool {
         let scheme = self.scheme.as_deref().and_then(schemes::by_name);

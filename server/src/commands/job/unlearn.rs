@@ -30,7 +30,7 @@ use serde_json::json;
 
 use super::find;
 use super::opened::{MOST_EARLIER, OpenedJob, companions};
-use crate::commands::output_file::output_file;
+use crate::commands::output_file::OutputArg as _;
 
 /// Maximum time to wait for an authority, which this machine may not be allowed to reach.
 const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -66,7 +66,7 @@ pub(super) struct UnlearnArgs {
     #[arg(long, value_enum, value_name = "KIND", conflicts_with = "data")]
     retrain: Option<RetrainMode>,
     /// Output file for the model or the job.
-    #[arg(long, value_name = "FILE", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.json|FILE.toml", output_file())]
     out: PathBuf,
     #[command(flatten)]
     table: TableArgs,

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use clap::Args;
 use quorate_client::internal::{AdaptEvent, AdaptInput, adapt};
 use quorate_client::learn::data::Hints;
@@ -15,7 +15,7 @@ use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 use quorate_service::say;
 use serde_json::json;
 
-use crate::commands::output_file::output_file;
+use crate::commands::output_file::OutputArg as _;
 
 /// Combine a joint model of boosted trees with your own rows and columns. The command sends nothing.
 #[derive(Debug, Args)]
@@ -25,13 +25,14 @@ pub(in crate::commands) struct AdaptArgs {
     /// Table with your labelled rows and all your columns: a file, a folder of parts, or - for standard input.
     rows: PathBuf,
     /// Table with labelled rows that the joint model has not seen, on which the candidates are compared. The default is the
-    /// part of ROWS that the joint training held out.
+    /// newest part of ROWS.
     #[arg(long, value_name = "TABLE")]
     validation: Option<PathBuf>,
     /// Output file for the adapted model. Protect it like your table.
-    #[arg(long, value_name = "FILE.json", default_value = "adapted.json", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.json", default_value = "adapted.json", output_file())]
     out: PathBuf,
-    /// Schema file whose keys `rename`, `values` and `units` map the tables to the joint model's columns.
+    /// Schema file whose keys `rename`, `values` and `units` map the tables to the joint model's columns. Its `customer`,
+    /// `ignore` and further columns apply too.
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
     /// Own columns that hold category codes rather than amounts.
@@ -50,26 +51,7 @@ pub(in crate::commands) struct AdaptArgs {
     table: TableArgs,
 }
 
-impl AdaptArgs {
-    fn check_paths(&self) -> anyhow::Result<()> {
-        let inputs =
-            [&self.model, &self.rows].into_iter().chain(&self.validation).chain(&self.schema);
-        let mut taken = Vec::new();
-        for file in inputs.chain([&self.out]) {
-            let Ok(found) = file.canonicalize() else { continue };
-            ensure!(
-                !taken.contains(&found),
-                "{} is given twice; the model, the tables and --out need a file each",
-                file.display()
-            );
-            taken.push(found);
-        }
-        Ok(())
-    }
-}
-
 pub(super) fn run(args: &AdaptArgs) -> anyhow::Result<()> {
-    args.check_paths()?;
     let input = AdaptInput {
         table: TableOrigin::File(args.rows.clone()),
         validation: args.validation.clone().map(TableOrigin::File),

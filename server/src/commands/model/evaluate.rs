@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::Hex32;
-use quorate_client::internal::{find_export_faults, find_label_fault};
-use quorate_client::learn::data::{Table, UnusableValues};
+use quorate_client::internal::{find_export_faults, find_label_fault, rank_columns, read_all_rows};
+use quorate_client::learn::boost::OwnCovers;
+use quorate_client::learn::data::UnusableValues;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::fit::Fitted;
@@ -17,14 +18,18 @@ use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::result_file::write_result;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
+use quorate_protocols::text::Clean;
 use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE};
 use quorate_service::say;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::compare::check_new_is_better;
 use crate::commands::export_faults::require_review;
-use crate::commands::output_file::{output_file, protect_inputs};
+use crate::commands::output_file::OutputArg as _;
 use crate::commands::unusable::UnusableLimits;
+
+/// The most columns whose contributions are printed.
+const MOST_COLUMNS: usize = 10;
 
 /// Measure a model on your own labelled rows, or compare it with another. The command sends nothing.
 #[derive(Debug, Args)]
@@ -36,7 +41,7 @@ pub(in crate::commands) struct EvaluateArgs {
     /// Model to compare with, such as the one in use.
     #[arg(long, value_name = "OLD.json", conflicts_with_all = ["by", "group"])]
     against: Option<PathBuf>,
-    /// Exit with status 3 if rows repeat, the newest labels seem late, or over a tenth of the labels are empty and
+    /// Exit with status 3 if rows repeat, signs contradict --schema, the newest labels seem late, or over a tenth of the labels are empty and
     /// --max-unusable-share does not name the target. With --against, the model must instead be better than the old one, beyond chance.
     #[arg(long)]
     check: bool,
@@ -52,7 +57,7 @@ pub(in crate::commands) struct EvaluateArgs {
     #[command(flatten)]
     limits: UnusableLimits,
     /// Output file for the result, which `quorate drift` reads. It holds exact counts of your rows.
-    #[arg(long, value_name = "FILE.json", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.json", output_file())]
     out: Option<PathBuf>,
     /// Output as JSON.
     #[arg(long)]
@@ -62,8 +67,6 @@ pub(in crate::commands) struct EvaluateArgs {
 }
 
 pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
-    let inputs = [&args.model, &args.rows].into_iter().chain(&args.against).chain(&args.schema);
-    protect_inputs(&[("--out", &args.out)], inputs)?;
     let model = ModelDocument::read(&args.model)?;
     let workload = match &args.against {
         Some(old) => compared(&ModelFile::read(old)?, &model),
@@ -75,11 +78,10 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let schema = workload.schema().context("the model scores no tables")?;
 
     let own = args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
-    let (options, own) = (own.declare_zones(args.table.options()), own.file.own());
-    let options = options.using(schema.column_names().map(String::as_str), &own);
-    let mut table = Table::read_with(&args.rows, &options)?;
-    let units = own.warn_of_units(&table);
-    table.adapt(&own.for_table(&table))?;
+    let (origin, used) =
+        (args.rows.as_path().into(), schema.column_names().map(String::as_str).collect());
+    let (table, doubts) =
+        own.read_table(&origin, args.table.options(), &schema.target, Some(used))?;
     let most = workload.max_table_rows().max(table.rows() as u64);
     // Past the limit of the counts, a sample is measured, and a note says so.
     let workload = with_max_rows(&workload, 1, most).unwrap_or_else(|_| workload.clone());
@@ -87,7 +89,7 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     let lost: Vec<String> = losses.iter().map(ToString::to_string).collect();
-    [table.notes(), &units, &notes, &lost].concat().iter().for_each(|n| eprintln!("warning: {n}"));
+    [table.notes(), &doubts, &notes, &lost].concat().iter().for_each(|n| eprintln!("warning: {n}"));
     let (column, missing) = (schema.target.clone(), rows.rows - rows.count());
     losses.push(UnusableValues { column, rows: rows.rows, missing, ..UnusableValues::default() });
     let complete =
@@ -105,7 +107,7 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     args.limits.check((schema, &complete), &losses)?;
     let mut faults = Vec::new();
     if args.check && args.against.is_none() {
-        faults = find_export_faults(&table, schema);
+        faults = [find_export_faults(&table, schema), own.doubt_signs(&table)].concat();
         if judges_labels && 10 * missing > rows.rows {
             faults.push(format!("{missing} of {} rows have no label", rows.rows));
         }
@@ -123,7 +125,7 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
         held_out: Vec::new(),
         noise: None,
     };
-    let document = Value::Object(result.document(None)?);
+    let mut document = Value::Object(result.document(None)?);
     if let Some(out) = &args.out {
         let place = write_result(out, result.job, document.to_string().as_bytes())
             .with_context(|| format!("cannot write {}", out.display()))?;
@@ -133,10 +135,25 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
             "{out} holds a model, so the result is in {beside}"
         );
     }
+    let covers = OwnCovers::read_beside(&args.model, &model).unwrap_or_default();
+    let labelled = read_all_rows(&table, &model.workload).ok().filter(|_| args.against.is_none());
+    let columns =
+        labelled.map(|rows| rank_columns(&model, covers.as_ref(), &rows)).unwrap_or_default();
     if args.json {
+        document["contributions"] = json!(columns);
         say!("{document}");
     } else {
         result.lines()?.iter().for_each(|line| say!("{line}"));
+        let shares = columns
+            .iter()
+            .take(MOST_COLUMNS)
+            .map(|(name, share)| format!("{} {:.0} %", Clean(name), 100.0 * share));
+        if !columns.is_empty() {
+            say!(
+                "columns by their contributions on these rows: {}",
+                Vec::from_iter(shares).join(", ")
+            );
+        }
     }
     match (args.check, &args.against) {
         (true, Some(_)) => check_new_is_better(&document),

@@ -12,7 +12,7 @@ use quorate_client::result_file::replace_file;
 use quorate_service::say;
 use serde_json::json;
 
-use crate::commands::output_file::{output_file, protect_inputs};
+use crate::commands::output_file::{OutputArg as _, check_ending};
 
 /// Export a model to XGBoost, ONNX, PMML or SQL.
 #[derive(Debug, Args)]
@@ -23,7 +23,7 @@ pub(in crate::commands) struct ExportArgs {
     #[arg(long)]
     format: ExportFormat,
     /// Output file. The default is standard output.
-    #[arg(long, value_name = "FILE", value_parser = output_file())]
+    #[arg(long, value_name = "FILE", output_file())]
     out: Option<PathBuf>,
     /// Export without the counts of your own rows. By default, sealed trees in XGBoost's format contain those in
     /// MODEL.covers.json, so that XGBoost computes the same reasons as `quorate predict`.
@@ -35,7 +35,13 @@ pub(in crate::commands) struct ExportArgs {
 }
 
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
-    protect_inputs(&[("--out", &args.out)], [&args.model])?;
+    let endings: &[&str] = match args.format {
+        ExportFormat::Xgboost => &["json"],
+        ExportFormat::Onnx => &["onnx"],
+        ExportFormat::Pmml => &["pmml", "xml"],
+        ExportFormat::Sql => &["sql"],
+    };
+    args.out.iter().try_for_each(|out| check_ending(out, endings))?;
     let model = ModelFile::read(&args.model)?;
     let covers = match args.format {
         ExportFormat::Xgboost if !args.no_covers => OwnCovers::read_beside(&args.model, &model)?,

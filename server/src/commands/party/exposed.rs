@@ -10,7 +10,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_service::say;
 use serde_json::json;
 
-use crate::commands::output_file::output_file;
+use crate::commands::output_file::OutputArg as _;
 use crate::commands::rows::write;
 
 /// Maximum number of rows that the command prints as text.
@@ -33,7 +33,7 @@ pub(super) struct ExposedArgs {
     #[arg(long, value_name = "FRACTION", default_value_t = 0.01)]
     false_positive_rate: f64,
     /// Output file for all exposed rows: the line number, the score and the false positive rate.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     out: Option<PathBuf>,
     /// Output as JSON.
     #[arg(long)]

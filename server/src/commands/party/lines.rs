@@ -237,7 +237,7 @@ fn comparison_text(compared: &JointAndOwn) -> String {
         _ => "\nwarning: the joint model does no better here than our own rows alone",
     };
     format!(
-        "on {rows} of our rows that were held out{found}:\n  joint model: {}\n  our own rows alone: {}{verdict}",
+        "on {rows} of our rows that were held out{found}; they are drawn at random unless the job has a validation date:\n  joint model: {}\n  our own rows alone: {}{verdict}",
         of(joint),
         of(own)
     )

@@ -60,7 +60,7 @@ use self::consent::UnderWay;
 use super::ExitStatus;
 use super::card::describe_trust;
 use super::job::vertical::NEEDS_CONSENT;
-use super::output_file::{output_file, protect_inputs};
+use super::output_file::OutputArg as _;
 use crate::commands::export_faults::{find_empty_columns, require_review};
 use crate::commands::job_ids::{beginning_of_id, one_job, short};
 
@@ -307,7 +307,7 @@ struct Participation {
     /// Output file for the values that reproduce a vertical or payments job in plaintext. INSECURE:
     /// anybody who has the file can remove the label noise, or link random ids to payments. For
     /// demonstrations only.
-    #[arg(long, value_name = "FILE.json", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.json", output_file())]
     insecure_replay: Option<PathBuf>,
     /// Maximum time to retry an unreachable service, in seconds.
     #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 600)]
@@ -318,11 +318,11 @@ struct Participation {
     /// Output file for scores. The label holder of a vertical job writes the scores of its
     /// unlabelled rows. The network of a payments job writes a score or a reason for each payment
     /// that does not train.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     scores: Option<PathBuf>,
     /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted
     /// trees. Each party gets those of its own columns.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     reasons: Option<PathBuf>,
     /// Output file for the model, written when the job ends, for `quorate predict` and `quorate
     /// card`. A new model replaces it, unless it is unfinished or clearly worse on your rows. Such
@@ -331,7 +331,7 @@ struct Participation {
     /// vertical job writes only this party's weights or trees, which cannot score rows. In a
     /// payments job, only the network gets a model. An
     /// averaging job writes the last mean, in NumPy format if the name ends with .npy.
-    #[arg(long, value_name = "FILE.json", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.json|FILE.npy", output_file())]
     model: Option<PathBuf>,
     /// Maximum number of payments that the network of a payments job scores. The default is all.
     #[arg(long, value_name = "N")]
@@ -375,6 +375,15 @@ impl Participation {
         Ok(source)
     }
 
+    /// As [`Self::source`], with the customers by which the party's own comparisons split the rows.
+    fn own_source(&self) -> anyhow::Result<DataSource> {
+        let mut source = self.source()?;
+        if let Some(document) = self.rules()?.own_schema() {
+            source.options = document.declare_columns(source.options);
+        }
+        Ok(source)
+    }
+
     /// Returns why the party joins no job with its table.
     async fn find_table_fault(&self) -> anyhow::Result<Option<TableFault>> {
         Ok(find_table_fault(self.source()?, &self.rules()?).await?)
@@ -392,7 +401,9 @@ impl Participation {
             let (schema, _) = document.file.to_schema().ok()?;
             let table = read_table(&source, schema.column_names().map(String::as_str)).ok()?;
             let empty = if has_model { Vec::new() } else { find_empty_columns(&table, &schema) };
-            Some([find_export_faults(&table, &schema), empty].concat())
+            Some(
+                [find_export_faults(&table, &schema), document.doubt_signs(&table), empty].concat(),
+            )
         };
         Ok(compute(find).await?.unwrap_or_default())
     }
@@ -421,13 +432,6 @@ pub(super) async fn run(mut args: PartyArgs) -> anyhow::Result<()> {
         None => {}
     }
     let part = args.into_participation()?;
-    let outputs = [
-        ("--scores", &part.scores),
-        ("--reasons", &part.reasons),
-        ("--model", &part.model),
-        ("--insecure-replay", &part.insecure_replay),
-    ];
-    protect_inputs(&outputs, [&part.data].into_iter().chain(&part.schema))?;
     let is_service = part.keep_running;
     let (status, error) = tokio::select! {
         done = take_part(part) => match done {
@@ -642,7 +646,8 @@ async fn until_end(
             // A job that ended before its first sum has no model.
             let written = match args.model.as_ref().filter(|_| finished.rounds > 0) {
                 Some(file) => {
-                    write_model(party, job, &finished, rows.as_deref(), file, args.source()?).await
+                    write_model(party, job, &finished, rows.as_deref(), file, args.own_source()?)
+                        .await
                 }
                 None => Ok(()),
             };

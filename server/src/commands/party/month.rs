@@ -9,15 +9,17 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::{Args, Parser as _};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    Decision, MonthFinding, MonthRecord, MonthlyExport, Remark, RemarkKind, Severity, TableFinding,
-    WorseModel, inspect_table, read_table,
+    AdaptEvent, ChosenModel, Decision, MonthFinding, MonthRecord, MonthlyExport, MonthlyModels,
+    Remark, RemarkKind, Severity, TableFinding, WorseModel, inspect_table, read_table,
 };
+use quorate_client::learn::LearnError;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::party::{Party, PartyError};
+use quorate_client::party::{DataSource, Party, PartyError};
+use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
 use quorate_service::commands::GlobalArgs;
-use quorate_service::commands::messages::{MessageLevel, tell};
+use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 use quorate_service::commands::process::NeedsReview;
 use quorate_service::http::serve::signals;
 use quorate_service::say;
@@ -49,6 +51,10 @@ pub(in crate::commands) struct MonthArgs {
     /// Confirmation that an export which caused exit status 3 is right.
     #[arg(long)]
     accept: bool,
+    /// Choice of the model in use on your newest rows: the old, the joint, an adapted one or your own. Without it, live.json
+    /// is the joint model. With it, the joint model is MONTH.joint.json.
+    #[arg(long)]
+    adapt: bool,
     /// Permission for rows whose dates are not in the month.
     #[arg(long)]
     any_dates: bool,
@@ -135,10 +141,11 @@ async fn run_month(
         // Fetching the job again could bring back a model that a repetition has replaced.
         let title = titles.last().map_or(title, String::as_str);
         ensure!(
-            ModelFile::read(LIVE.as_ref()).is_ok_and(|model| model.title == title),
+            folder.has_chosen(title)
+                || ModelFile::read(LIVE.as_ref()).is_ok_and(|model| model.title == title),
             "the month is done, but {LIVE} is no longer the model of {title}; to fetch that again, remove {LIVE}"
         );
-        announce(args, title);
+        announce(args, folder, title);
         return Ok(());
     }
     if let [replaced @ .., last] = titles.as_slice() {
@@ -165,15 +172,73 @@ async fn run_month(
         }
         done => done?,
     }
-    folder.accept(title, &record)?;
-    announce(args, title);
+    let joint = ModelFile::read(NEW.as_ref()).ok();
+    let joint = joint.filter(|model| model.title == title && model.workload.trains_on_tables());
+    let joint = joint.with_context(|| {
+        format!(
+            "the job {title:?} has trained no model; ask its creator for a training with this title"
+        )
+    })?;
+    let chosen = match args.adapt {
+        true => Some(choose(args, party.own_source()?, folder, joint).await?),
+        false => None,
+    };
+    folder.accept(title, &record, chosen)?;
+    announce(args, folder, title);
     Ok(())
 }
 
-fn announce(args: &MonthArgs, title: &str) {
-    match args.json {
-        true => say!("{}", json!({ "model": LIVE, "title": title })),
-        false => say!("{LIVE} is the model of {title}"),
+/// Compares the month's models on the export, and prints the figures.
+async fn choose(
+    args: &MonthArgs,
+    source: DataSource,
+    folder: &MonthFolder,
+    joint: ModelFile,
+) -> anyhow::Result<ChosenModel> {
+    let (month, schema) = (args.month.clone(), SchemaDocument::read(Path::new(SCHEMA))?);
+    let [earlier, in_use] =
+        [folder.locate_earlier_joint(), LIVE.into()].map(|file| ModelFile::read(&file).ok());
+    let compare = move || {
+        let own = schema.file.adapted();
+        let table = &read_table(
+            &source,
+            own.columns.iter().map(|column| &*column.name).chain(own.target.as_deref()),
+        )?;
+        let (earlier, in_use) = (earlier.as_ref(), in_use.as_ref());
+        MonthlyModels { month: &month, table, schema: &schema, joint: &joint, earlier, in_use }
+            .choose(&mut |event| {
+                let AdaptEvent::Step(text) = event else { return };
+                tell_plain(text);
+            })
+    };
+    match compute(compare).await? {
+        Ok((chosen, report)) => {
+            say!(
+                "{}",
+                if args.json {
+                    json!({ "comparison": report }).to_string()
+                } else {
+                    report.to_string()
+                }
+            );
+            Ok(chosen)
+        }
+        Err(LearnError::Data(why)) => {
+            tell(
+                MessageLevel::Warning,
+                format_args!("the joint model is used without a comparison: {why}"),
+            );
+            Ok(ChosenModel::Joint)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn announce(args: &MonthArgs, folder: &MonthFolder, title: &str) {
+    match (args.json, folder.has_chosen(title)) {
+        (true, _) => say!("{}", json!({ "model": LIVE, "title": title })),
+        (false, true) => say!("{LIVE} is the model that the comparison of {title} has chosen"),
+        (false, false) => say!("{LIVE} is the model of {title}"),
     }
 }
 

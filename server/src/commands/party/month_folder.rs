@@ -1,7 +1,7 @@
 //! The files that `quorate month` keeps in a bank's folder.
 //!
 //! `MONTH.done` holds the record of an accepted export, `MONTH.titles` the titles of its jobs, and
-//! `MONTH.before.json` the model that the month replaced.
+//! `MONTH.before.json` the model that the month replaced. With `--adapt`, `MONTH.joint.json` holds the joint model.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::ErrorKind;
@@ -9,8 +9,9 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{MonthRecord, list_table_files};
+use quorate_client::internal::{ChosenModel, MonthRecord, is_month, list_table_files};
 use quorate_client::learn::boost::OwnCovers;
+use quorate_client::learn::model_file::ModelFile;
 use quorate_client::table::{ReadOptions, Table};
 
 use super::write;
@@ -21,6 +22,9 @@ pub(super) const LIVE: &str = "live.json";
 pub(super) const NEW: &str = "new.json";
 /// The folder with the copy of the export.
 const RUNNING: &str = "monthly.copy";
+/// The file by which a later run knows that folder as its own.
+const OWN_MARK: &str = "monthly.copy/.quorate";
+const JOINT: &str = ".joint.json";
 
 /// The current folder, while one month runs in it.
 pub(super) struct MonthFolder {
@@ -61,8 +65,12 @@ impl MonthFolder {
         };
         // The copy would lack the logs that show a folder to be unfinished, or a lake table.
         Table::read_columns(&export, options)?;
-        let _ = fs::remove_dir_all(RUNNING);
-        DirBuilder::new().mode(0o700).create(RUNNING).context("cannot write in this folder")?;
+        remove_copy();
+        let made =
+            DirBuilder::new().mode(0o700).create(RUNNING).and_then(|()| fs::write(OWN_MARK, ""));
+        made.with_context(|| {
+            format!("cannot create the folder {RUNNING}; if it exists, move it away")
+        })?;
         let files = list_table_files(&export);
         for (file, _) in &files {
             let copy = Path::new(RUNNING).join(file);
@@ -74,12 +82,23 @@ impl MonthFolder {
         Ok(Path::new(RUNNING).join(export))
     }
 
-    /// Returns the record of the latest other month, which must be an earlier one.
-    pub(super) fn read_earlier_record(&self) -> anyhow::Result<MonthRecord> {
+    /// Returns the latest other month that was accepted, and its record.
+    fn find_earlier_month(&self) -> anyhow::Result<Option<(String, MonthRecord)>> {
         let names =
             fs::read_dir(".")?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        let months = names.filter_map(|name| Some(name.strip_suffix(".done")?.to_owned()));
-        let Some(last) = months.filter(|own| *own != self.month).max() else {
+        let mut months =
+            Vec::from_iter(names.filter_map(|name| Some(name.strip_suffix(".done")?.to_owned())));
+        months.sort();
+        let others = months.into_iter().rev().filter(|own| *own != self.month);
+        others
+            .filter_map(|month| Some(read_record(&month).transpose()?.map(|own| (month, own))))
+            .next()
+            .transpose()
+    }
+
+    /// Returns the record of the latest other month, which must be an earlier one.
+    pub(super) fn read_earlier_record(&self) -> anyhow::Result<MonthRecord> {
+        let Some((last, record)) = self.find_earlier_month()? else {
             return Ok(MonthRecord::default());
         };
         ensure!(
@@ -87,12 +106,25 @@ impl MonthFolder {
             "{LIVE} is the model of {last}, which is later than {}",
             self.month
         );
-        Ok(read_record(Path::new(&format!("{last}.done"))))
+        Ok(record)
     }
 
     /// Returns whether this month has been trained on the same rows.
     pub(super) fn has_accepted(&self, record: &MonthRecord) -> bool {
-        read_record(&self.locate(".done")).rows == record.rows && Path::new(LIVE).exists()
+        matches!(read_record(&self.month), Ok(Some(own)) if own.rows == record.rows)
+            && Path::new(LIVE).exists()
+    }
+
+    /// Returns whether a comparison has followed the job with this title.
+    pub(super) fn has_chosen(&self, title: &str) -> bool {
+        ModelFile::read(&self.locate(JOINT)).is_ok_and(|model| model.title == title)
+    }
+
+    /// Returns the file of the last joint model before this month.
+    pub(super) fn locate_earlier_joint(&self) -> PathBuf {
+        let file =
+            self.find_earlier_month().ok().flatten().map(|(month, _)| PathBuf::from(month + JOINT));
+        file.filter(|file| file.exists()).unwrap_or_else(|| self.locate(".before.json"))
     }
 
     /// Returns the titles of the jobs that have given this month a model, the latest last.
@@ -110,20 +142,34 @@ impl MonthFolder {
 
     pub(super) fn prepare_models(&self) -> anyhow::Result<()> {
         let before = self.locate(".before.json");
-        if !before.exists() && !self.locate(".done").exists() {
+        if !before.exists() && matches!(read_record(&self.month), Ok(None)) {
             copy_model(LIVE.as_ref(), &before)?;
         }
-        copy_model(LIVE.as_ref(), NEW.as_ref())
+        // An adapted model may beat every joint one, so only a joint model shows that another bank's export is faulty.
+        let is_adapted = ModelFile::read(LIVE.as_ref()).is_ok_and(|model| model.is_adapted());
+        copy_model(
+            &if is_adapted { self.locate_earlier_joint() } else { LIVE.into() },
+            NEW.as_ref(),
+        )
     }
 
-    /// Puts the new model to use. After a crash, the next run fetches it again.
-    pub(super) fn accept(&self, title: &str, record: &MonthRecord) -> anyhow::Result<()> {
-        let model = quorate_client::learn::model_file::ModelFile::read(NEW.as_ref());
-        ensure!(
-            model.is_ok_and(|model| model.title == title && model.workload.trains_on_tables()),
-            "the job {title:?} has trained no model; ask its creator for a training with this title"
-        );
-        copy_model(NEW.as_ref(), LIVE.as_ref())?;
+    /// Puts the new model to use, or the one that a comparison has `chosen`. After a crash, the next run fetches it again.
+    pub(super) fn accept(
+        &self,
+        title: &str,
+        record: &MonthRecord,
+        chosen: Option<ChosenModel>,
+    ) -> anyhow::Result<()> {
+        if chosen.is_some() {
+            copy_model(NEW.as_ref(), &self.locate(JOINT))?;
+        }
+        match chosen.unwrap_or(ChosenModel::Joint) {
+            ChosenModel::Old => {}
+            ChosenModel::Joint => copy_model(NEW.as_ref(), LIVE.as_ref())?,
+            ChosenModel::Adapted(model) => {
+                write(LIVE.as_ref(), serde_json::to_vec(&model.document(None)?)?)?
+            }
+        }
         let mut titles = self.list_titles();
         titles.retain(|own| own != title);
         titles.push(title.to_owned());
@@ -134,13 +180,34 @@ impl MonthFolder {
 
 impl Drop for MonthFolder {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(RUNNING);
+        remove_copy();
     }
 }
 
-/// Reads a record. The script of version 0.5 wrote only a checksum, which gives an empty one.
-fn read_record(file: &Path) -> MonthRecord {
-    fs::read(file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
+fn remove_copy() {
+    // A crash can leave the folder without its mark, but then it is empty.
+    let _ = if Path::new(OWN_MARK).exists() {
+        fs::remove_dir_all(RUNNING)
+    } else {
+        fs::remove_dir(RUNNING)
+    };
+}
+
+/// Returns the record of a month, or `None` if there is none. A transfer's marker, such as `2026-06.csv.done`, is none.
+fn read_record(month: &str) -> anyhow::Result<Option<MonthRecord>> {
+    let file = format!("{month}.done");
+    let text = fs::read_to_string(&file).unwrap_or_default();
+    match serde_json::from_str::<MonthRecord>(&text) {
+        Ok(record) if text.contains("\"months\"") => Ok(Some(record)),
+        Err(error) if is_month(month) && text.starts_with('{') => {
+            bail!(
+                "{file} is damaged ({error}); restore it, or remove it to forget the earlier months"
+            )
+        }
+        // The script of version 0.5 wrote only a checksum.
+        _ => Ok((is_month(month) && text.starts_with(|c: char| c.is_ascii_hexdigit()))
+            .then(MonthRecord::default)),
+    }
 }
 
 /// Makes a model and its covers those of `from`, or removes them if that has none.

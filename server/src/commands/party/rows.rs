@@ -13,7 +13,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_service::say;
 use serde_json::json;
 
-use crate::commands::output_file::output_file;
+use crate::commands::output_file::OutputArg as _;
 use crate::commands::rows::{texts, write};
 
 /// Arguments of `quorate party check-rows`.
@@ -25,10 +25,10 @@ pub(super) struct CheckArgs {
     /// Table with the party's rows and their classes.
     rows: PathBuf,
     /// Output file for the suspicious rows: the line number, the recorded class and the class that each row resembles.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     out: Option<PathBuf>,
     /// New file for the repaired table. Train on this file.
-    #[arg(long, value_name = "FILE.csv", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.csv", output_file())]
     repaired: Option<PathBuf>,
     /// Treatment of the suspicious rows in the repaired table. The default is `relabel`.
     #[arg(long, value_enum, value_name = "METHOD", requires = "repaired")]
@@ -55,10 +55,6 @@ enum RepairChoice {
 pub(super) fn run(args: &CheckArgs) -> anyhow::Result<()> {
     if let Some(file) = &args.repaired {
         ensure!(!file.exists(), "{} already exists; choose a new file name", file.display());
-        ensure!(
-            args.out != args.repaired,
-            "--out and --repaired name the same file; choose two different files"
-        );
     }
     let model = ModelFile::read(&args.model)?;
     let table = Table::read_with(&args.rows, &args.table.options())?;

@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{JoinedSchemas, OwnerRules, Remark, RemarkKind, find_table_fault};
+use quorate_client::internal::{
+    JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, find_table_fault,
+};
 use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
-use quorate_client::schema_file::{PartySchema, SchemaDocument, read_text};
+use quorate_client::schema_file::{PartySchema, SchemaDocument};
 use quorate_client::table::{Table, TableOrigin};
 use quorate_protocols::wire::Name;
 
@@ -112,21 +114,6 @@ fn find_customer(file: &Path) -> anyhow::Result<Option<String>> {
     Ok(SchemaDocument::read(file)?.to_json()["customer"].as_str().map(str::to_owned))
 }
 
-/// Returns the same banks with schemas that name no customer, or `None` if no schema names one.
-pub(super) fn forget_customers(
-    banks: &[Bank],
-    workspace: &Workspace,
-) -> anyhow::Result<Option<Vec<Bank>>> {
-    let (mut banks, mut has_customers) = (banks.to_vec(), false);
-    for Bank { name, schema, .. } in &mut banks {
-        let Some(file) = schema else { continue };
-        let mut keys: toml::Table = toml::from_str(&read_text(file)?)?;
-        has_customers |= keys.remove("customer").is_some();
-        *file = workspace.write(&format!("Rows-{name}.toml"), &keys.to_string())?;
-    }
-    Ok(has_customers.then_some(banks))
-}
-
 /// Names the banks after their files, or numbers them if that gives no distinct, valid names.
 fn choose_names(files: &[PathBuf]) -> Vec<String> {
     let stem = |file: &PathBuf| {
@@ -172,11 +159,16 @@ async fn infer_schemas(
         let (target, columns) = (target.to_owned(), args.columns.clone());
         // Large files take their time, and a signal must not wait for it.
         let inferred = compute(move || schema::infer(&file, options, Some(&target), &[], &columns));
-        let InferredSchema { schema, warnings, omissions, mut notes } =
+        let InferredSchema { schema, warnings, mut omissions, mut notes } =
             inferred.await?.map_err(|error| name_table(bank, &format!("{error:#}")))?;
         files.push(workspace.write(&format!("{}.toml", bank.name), &schema.text(&[]))?);
         // That note is about the schema file, which the user does not see.
         notes.retain(|note| note.kind != RemarkKind::PositiveClass);
+        // Nearly every export has these two.
+        let is_usual = |own: &&mut Remark| {
+            matches!(own.kind, RemarkKind::LeftOut(OmissionCause::RowKey | OmissionCause::Dates))
+        };
+        omissions.iter_mut().filter(is_usual).for_each(|own| own.level = RemarkLevel::Note);
         remarks.push([warnings, omissions, notes].concat());
     }
     tell_remarks(banks, remarks);

@@ -1,5 +1,7 @@
 //! The table that shows each bank's own result beside the joint one.
 
+use std::cmp::Ordering;
+
 use quorate_client::learn::compare::{JointAndOwn, JointAndOwnErrors};
 use serde::Serialize;
 
@@ -15,13 +17,6 @@ pub(super) enum BankGain {
 }
 
 impl BankGain {
-    pub(super) const fn find_joint_precision(self) -> Option<f64> {
-        match self {
-            Self::Classes(gain) => gain.joint.average_precision,
-            Self::Number(_) => None,
-        }
-    }
-
     /// Returns the main measure, whether less is better, and its values for the own and the joint model.
     fn find_main(self) -> ((&'static str, bool), [f64; 2]) {
         match self {
@@ -67,6 +62,8 @@ pub(in crate::commands) struct GainTable {
     pub(in crate::commands) measure: (&'static str, bool),
     /// Each bank that has figures, with that measure of its own and of the joint model.
     pub(in crate::commands) pairs: Vec<(String, [f64; 2])>,
+    /// How the rows were chosen, and which banks gain.
+    pub(in crate::commands) sentences: Vec<String>,
 }
 
 impl GainTable {
@@ -87,7 +84,44 @@ impl GainTable {
             .iter()
             .filter_map(|(name, gain)| Some(((*name).to_owned(), (*gain)?.find_main().1)));
         let (rows, measure) = (banks.iter().map(line).collect(), first.find_main().0);
-        Some(Self { header, rows, measure, pairs: pairs.collect() })
+        let mut table =
+            Self { header, rows, measure, pairs: pairs.collect(), sentences: Vec::new() };
+        table.sentences.push(table.describe_gains());
+        Some(table)
+    }
+
+    fn describe_gains(&self) -> String {
+        let (measure, is_less_better) = self.measure;
+        let list = |(verb, order): (&str, Ordering)| {
+            let is_so = |[own, joint]: [f64; 2]| {
+                // Models that differ by less look alike in the table.
+                let gain = if is_less_better { (own - joint) / own } else { joint - own };
+                (gain * 1000.0).trunc().partial_cmp(&0.0) == Some(order)
+            };
+            let banks = Vec::from_iter(
+                self.pairs.iter().filter(|own| is_so(own.1)).map(|own| own.0.as_str()),
+            );
+            (!banks.is_empty()).then(|| format!("{verb} for {}", banks.join(", ")))
+        };
+        let parts = [
+            ("better", Ordering::Greater),
+            ("no different", Ordering::Equal),
+            ("worse", Ordering::Less),
+        ];
+        let parts = Vec::from_iter(parts.into_iter().filter_map(list));
+        format!("In {measure}, the joint model is {}.", parts.join("; "))
+    }
+
+    /// Says how each bank's rows were chosen.
+    pub(super) fn add_choices(&mut self, choices: &[String]) {
+        let each =
+            self.rows.iter().zip(choices).map(|(row, choice)| format!("{choice} at {}", row[0]));
+        let choice = match choices.first() {
+            None => return,
+            Some(first) if choices.iter().all(|own| own == first) => first.clone(),
+            Some(_) => Vec::from_iter(each).join("; "),
+        };
+        self.sentences.insert(0, format!("These are the rows {choice}."));
     }
 
     /// Adds the average precision that each bank gets from another model, if there is one.
@@ -112,7 +146,7 @@ impl GainTable {
                 };
             }
         }
-        text
+        [text, self.sentences.join("\n")].join("\n")
     }
 }
 
@@ -138,6 +172,7 @@ mod tests {
             "bank   rows  cases  AP alone  AP joint  AUC alone  AUC joint",
             "small     -      -         -         -          -          -",
             "large   600     31     0.400     0.450      0.800      0.900",
+            "In average precision, the joint model is better for large.",
         ];
         assert_eq!(table.to_text().lines().skip(1).collect::<Vec<_>>(), lines);
         assert!(GainTable::new(&[("small", None)]).is_none());

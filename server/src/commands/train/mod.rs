@@ -6,6 +6,7 @@ mod gains;
 mod job;
 mod payments;
 mod remarks;
+mod trial;
 mod vertical;
 mod workspace;
 
@@ -14,11 +15,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::Evaluation;
-use quorate_client::internal::{Remark, RemarkLevel};
+use quorate_client::internal::{Remark, RemarkLevel, Trial, rank_columns};
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
 use quorate_client::table::args::TableArgs;
+use quorate_protocols::job::Manifest;
 use quorate_service::commands::client::service;
 use quorate_service::commands::messages::{MessageLevel, tell};
 use quorate_service::commands::serve::wait_for_closed_stdin;
@@ -31,35 +33,20 @@ use self::banks::{Bank, tell_remarks};
 use self::flags::ForwardedFlags;
 use self::gains::BankGain;
 pub(super) use self::gains::GainTable;
-use self::job::{BankResult, LocalJob};
+use self::job::LocalJob;
 use self::workspace::Workspace;
 use super::dossier::{Dossier, LocalRun, StatedClaims};
 use super::job::create::TrainingSchemas;
 use super::job::training_flags::TrainingFlags;
-use super::output_file::output_file;
+use super::output_file::{OutputArg as _, protect_input};
 use super::remarks::print_remark;
 use super::schema::ColumnFlags;
 
 const NO_PROTECTION: &str =
     "all roles run on one machine, which protects nothing; real banks each run `quorate party`";
 
-/// The share of the rows that a second training holds out, if the model's own training holds out
-/// none.
+/// The share of the rows that a second training holds out by default.
 const TRIAL_FRACTION: f64 = 0.2;
-
-/// The folder of a further training, its heading, and what it compares the model with.
-const OWN_TRIAL: [&str; 3] = [
-    "Trial",
-    "training again without 20 % of the rows, to compare it with each bank's own",
-    "each bank's own",
-];
-const SEALED_TRIAL: [&str; 3] =
-    ["Sealed", "training sealed trees, to show what the noise costs", "sealed trees"];
-const ROW_TRIAL: [&str; 3] = [
-    "Rows",
-    "training with an epsilon for single rows, to show what whole customers cost",
-    "an epsilon for single rows",
-];
 
 /// Arguments of `quorate train`.
 #[derive(Debug, Args)]
@@ -87,7 +74,7 @@ pub(super) struct TrainArgs {
     schema: Vec<PathBuf>,
     /// Output file for the model. If the tables have the same columns, the report goes to FILE.html,
     /// and the counts for reasons to FILE.covers.json.
-    #[arg(long, value_name = "FILE.json", default_value = "model.json", value_parser = output_file())]
+    #[arg(long, value_name = "FILE.json", default_value = "model.json", output_file())]
     out: PathBuf,
     /// Output as JSON.
     #[arg(long)]
@@ -134,32 +121,20 @@ impl TrainArgs {
             );
             inputs.push(found);
         }
-        inputs.extend(self.schema.iter().filter_map(|file| file.canonicalize().ok()));
-        let report = self.locate_report();
-        ensure!(
-            report != self.out,
-            "the report goes to {}; choose a name that ends with .json for --out",
-            report.display()
-        );
-        for file in [&self.out, &report] {
-            let is_taken =
-                file.canonicalize().is_ok_and(|file| !file.is_file() || inputs.contains(&file));
+        let covers = OwnCovers::locate(&self.out);
+        for file in [&self.out, &self.locate_report(), &covers] {
             ensure!(
-                !is_taken,
-                "{} is an input or not a regular file; choose another --out",
+                file.is_file() || !file.exists(),
+                "{} is not a regular file; choose another --out",
                 file.display()
             );
+            self.files
+                .iter()
+                .chain(&self.schema)
+                .try_for_each(|input| protect_input(file, input))?;
         }
         let folder = self.out.parent().filter(|folder| !folder.as_os_str().is_empty());
         let folder = folder.unwrap_or(Path::new("."));
-        let is_in_table = folder
-            .canonicalize()
-            .is_ok_and(|folder| inputs.iter().any(|input| folder.starts_with(input)));
-        ensure!(
-            !is_in_table,
-            "{} would become a part of a table; choose an --out outside its folder",
-            self.out.display()
-        );
         let probe = tempfile::tempfile_in(folder);
         probe.map(drop).with_context(|| format!("cannot write {}", self.out.display()))
     }
@@ -172,6 +147,8 @@ struct TrainingSummary {
     gains: Vec<Option<BankGain>>,
     /// The quality on the validation rows of all banks together.
     validation: Option<Evaluation>,
+    /// How each bank's validation rows were chosen.
+    choices: Vec<String>,
     /// Whether the figures are those of a second training.
     is_trial: bool,
     /// Beside private trees, each bank's average precision with sealed ones.
@@ -186,6 +163,7 @@ impl TrainingSummary {
         let mut table = GainTable::new(&Vec::from_iter(names.zip(self.gains.iter().copied())))?;
         table.add_precisions("AP by row", &self.by_row);
         table.add_precisions("AP sealed", &self.noiseless);
+        table.add_choices(&self.choices);
         Some(table)
     }
 }
@@ -222,6 +200,9 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     if args.json {
         let bank = |(bank, gain): (&Bank, _)| json!({ "name": bank.name, "table": bank.label, "comparison": gain });
         let mut banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
+        for (bank, choice) in banks.iter_mut().zip(&summary.choices) {
+            bank["rows_chosen"] = json!(choice);
+        }
         for (bank, precision) in banks.iter_mut().zip(&summary.noiseless) {
             bank["sealed_average_precision"] = json!(precision);
         }
@@ -280,88 +261,58 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
         return Box::pin(vertical::train(args, workspace)).await;
     }
     let (banks, schema) = banks::prepare(args, workspace).await?;
-    let schemas = TrainingSchemas::Shared(schema.clone(), u32::try_from(banks.len())?);
+    let schemas = TrainingSchemas::Shared(schema, u32::try_from(banks.len())?);
     let flags = args.training.clone();
     let mut job = LocalJob::create(workspace, "Training", schemas, flags, &mut warn).await?;
-    let workload = &job.followed.manifest().workload;
-    let is_trial = !workload.holds_out() && workload.held_out_fault().is_none();
-    let is_private = job.followed.manifest().workload.has_private_trees();
+    let manifest = job.followed.manifest().clone();
+    let trial = trial::prepare(args, &manifest, &banks).await?;
     let results = job.run(&banks, "training the model").await?;
-    tell_remarks(&banks, results.iter().map(|result| result.warnings.clone()));
+    // That warning came before the training.
+    let is_news = |remark: &&Remark| !remark.text.ends_with(Manifest::CANCEL_ADVICE);
+    tell_remarks(
+        &banks,
+        results.iter().map(|result| result.warnings.iter().filter(is_news).cloned().collect()),
+    );
     let aggregator = service(&job.fleet.aggregator.url()?)?;
     let mut dossier =
         Dossier::read(&aggregator, &[job.followed.id().to_string()], &args.stated).await?;
     drop(job);
 
-    let mut flags = args.training.clone();
-    flags.validation_fraction.get_or_insert(TRIAL_FRACTION);
-    let sealed = flags.keep_size();
-    let by_row = match banks::forget_customers(&banks, workspace)?.filter(|_| is_private) {
-        Some(banks) => run_trial(workspace, (&schema, &banks), ROW_TRIAL, flags.clone()).await,
-        None => None,
+    let model = ModelDocument::read(&results[0].model)?;
+    let covers = results.iter().map(|result| OwnCovers::read_beside(&result.model, &model));
+    let covers =
+        covers.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().reduce(OwnCovers::merge);
+    let sample = trial.as_ref().map(Trial::gather_sample);
+    let contributions =
+        sample.map(|rows| rank_columns(&model, covers.as_ref(), &rows)).unwrap_or_default();
+    let choice = if trial::validates_by_date(&manifest) {
+        "with the newest dates"
+    } else {
+        "drawn at random"
     };
-    let run_trial = |trial, flags| run_trial(workspace, (&schema, &banks), trial, flags);
-    let trial = if is_trial { run_trial(OWN_TRIAL, flags).await } else { None };
-    let has_sealed = is_private && banks.len() > 2;
-    let noiseless = if has_sealed { run_trial(SEALED_TRIAL, sealed).await } else { None };
-    let precision = |result: &BankResult| result.gain?.find_joint_precision();
-    let [noiseless, by_row] =
-        [noiseless, by_row].map(|own| own.iter().flatten().map(precision).collect());
-    if trial.iter().flatten().any(|result| result.gain.is_none()) {
-        tell(MessageLevel::Note, "a bank needs 10 held-out rows of each class for a comparison");
-    }
-    let measured = trial.as_ref().unwrap_or(&results);
-    let model = ModelDocument::read(&measured[0].model)?;
-    let validation = model.evaluation().cloned();
-    let gains = measured.iter().map(|result| result.gain).collect();
-    let is_trial = trial.is_some();
-    let summary = TrainingSummary { banks, gains, validation, is_trial, noiseless, by_row };
+    let of_job = || TrainingSummary {
+        gains: results.iter().map(|result| result.gain).collect(),
+        validation: model.evaluation().cloned(),
+        choices: vec![
+            choice.to_owned();
+            if model.workload.holds_out() { results.len() } else { 0 }
+        ],
+        ..TrainingSummary::default()
+    };
+    let summary =
+        TrainingSummary { banks, ..trial::run(args, trial).await?.unwrap_or_else(of_job) };
 
     dossier.add_local_run(LocalRun {
         caveat: NO_PROTECTION,
         gains: summary.tabulate().unwrap_or_default(),
-        is_trial,
-        validation: summary.validation.as_ref().map(|known| (known, model.workload.is_sealed())),
+        validation: summary.validation.as_ref().filter(|_| summary.is_trial),
+        contributions,
     });
     write(&args.locate_report(), dossier.to_html().as_bytes())?;
-    write_model(&args.out, &results)?;
+    write(&args.out, &std::fs::read(&results[0].model)?)?;
+    let written = covers.map_or(Ok(()), |covers| covers.write_beside(&args.out));
+    written.with_context(|| format!("cannot write {}", OwnCovers::locate(&args.out).display()))?;
     Ok(summary)
-}
-
-/// Trains again with validation rows, only to compare. The model does not depend on it, so a
-/// failure is a warning.
-async fn run_trial(
-    workspace: &Workspace,
-    (schema, banks): (&Path, &[Bank]),
-    [folder, step, rival]: [&str; 3],
-    flags: TrainingFlags,
-) -> Option<Vec<BankResult>> {
-    let done = async {
-        // The first training has shown the same remarks.
-        let schemas = TrainingSchemas::Shared(schema.to_owned(), u32::try_from(banks.len())?);
-        let mut job = LocalJob::create(workspace, folder, schemas, flags, &mut drop).await?;
-        job.run(banks, step).await
-    }
-    .await;
-    let warn = |error| {
-        let why = format!("{error:#}");
-        let why = why.lines().next().unwrap_or_default();
-        let text = format!("the model is not compared with {rival}: {why}");
-        tell(MessageLevel::Warning, text);
-    };
-    done.map_err(warn).ok()
-}
-
-/// Writes the banks' common model, with the covers of all their rows.
-fn write_model(out: &Path, results: &[BankResult]) -> anyhow::Result<()> {
-    let file = &results[0].model;
-    let model = ModelDocument::read(file)?;
-    let covers = results.iter().map(|result| OwnCovers::read_beside(&result.model, &model));
-    let covers =
-        covers.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().reduce(OwnCovers::merge);
-    write(out, &std::fs::read(file)?)?;
-    let written = covers.map_or(Ok(()), |covers| covers.write_beside(out));
-    written.with_context(|| format!("cannot write {}", OwnCovers::locate(out).display()))
 }
 
 fn write(file: &Path, content: &[u8]) -> anyhow::Result<()> {

@@ -3,7 +3,6 @@
 use quorate_client::api::Evaluation;
 
 use super::{ClaimSection, ClaimSupport, Dossier, ITSELF, quality};
-use crate::commands::card::NOISY_FIGURES;
 use crate::commands::train::GainTable;
 
 /// The claims whose value is a hash.
@@ -13,17 +12,20 @@ const HASHES: [&str; 3] = ["Model", "Scoring hash", "Job"];
 pub(in crate::commands) struct LocalRun<'a> {
     pub(in crate::commands) caveat: &'a str,
     pub(in crate::commands) gains: GainTable,
-    /// Whether a second training has measured the figures, because the model's own held out no rows.
-    pub(in crate::commands) is_trial: bool,
-    /// The figures of all banks together, and whether they carry noise.
-    pub(in crate::commands) validation: Option<(&'a Evaluation, bool)>,
+    /// The figures of all banks together, if a second training has measured them.
+    pub(in crate::commands) validation: Option<&'a Evaluation>,
+    /// Columns with their shares of the contributions on the banks' rows.
+    pub(in crate::commands) contributions: Vec<(String, f64)>,
 }
 
 impl Dossier {
     pub(in crate::commands) fn add_local_run(&mut self, run: LocalRun<'_>) {
-        let LocalRun { caveat, gains, is_trial, validation } = run;
-        let source =
-            if is_trial { "a second training with the same settings" } else { "this training" };
+        let LocalRun { caveat, gains, validation, contributions } = run;
+        let source = if validation.is_some() {
+            "a second training with the same settings"
+        } else {
+            "this training"
+        };
         let mut part = ClaimSection::new("Training on one machine");
         part.stated("Protection", caveat, ITSELF);
         if !gains.rows.is_empty() {
@@ -32,13 +34,14 @@ impl Dossier {
         }
         let plots = self.plots.get_or_insert_default();
         (plots.measure, plots.banks) = (gains.measure, gains.pairs);
-        if let Some((known, has_noise)) = validation.filter(|_| is_trial) {
+        plots.verdict = gains.sentences.join(" ");
+        if !contributions.is_empty() {
+            (plots.importance, plots.counts_contributions) = (contributions, true);
+        }
+        if let Some(known) = validation {
             let rows = vec![[vec!["all banks".to_owned()], quality::figures(known)].concat()];
             let title = format!("On the validation rows of {source}, as in the plots");
             part.table(&title, ClaimSupport::Stated, &quality::header("data"), rows);
-            if has_noise {
-                part.stated("Noise in the validation figures", NOISY_FIGURES, ITSELF);
-            }
             plots.evaluation = Some(known.clone());
         }
         let (mut hashes, has_quality) = (ClaimSection::new("Hashes"), !part.tables.is_empty());

@@ -12,7 +12,7 @@ use quorate_client::api::RENAMED_KEYS;
 use quorate_client::learn::audit::PrivacyAudit;
 use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::payments::civil::format_time;
-use quorate_client::plots::ModelPlots;
+use quorate_client::plots::{ModelPlots, list_gains};
 use quorate_crypto::schemes;
 use quorate_protocols::internal::TreeKind;
 use serde::Serialize;
@@ -167,8 +167,7 @@ impl Dossier {
         let evaluation = training.held_out.as_ref().map(|(known, _)| known.clone());
         let plots = ModelPlots {
             evaluation,
-            importance: training.model.importance()?,
-            counts_splits: training.manifest.is_sealed(),
+            importance: list_gains(&training.model)?,
             ..ModelPlots::default()
         };
         Ok(Self { title, parts, plots: Some(plots) })

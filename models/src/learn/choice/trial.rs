@@ -1,0 +1,253 @@
+//! Measures what each bank of `quorate train` gains: trains again without its newest rows, in this process.
+//!
+//! The trial adds the noise that the servers would add. Its model is discarded, so its keys need not be secret, and
+//! its split spends no budget.
+
+use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_crypto::sum::Label;
+use quorate_protocols::job::{Manifest, Privacy};
+use quorate_protocols::model::ModelState;
+use quorate_protocols::payload::OpenedSum;
+use quorate_protocols::sealed::checked::PROTOCOL_ID;
+use quorate_protocols::sealed::open_in_clear;
+use quorate_protocols::workload::{BoostSpec, JobTerms, ModelSpec, Workload};
+
+use super::super::LearnError;
+use super::super::blocks::RowBlocks;
+use super::super::compare::{
+    JointAndOwn, JointAndOwnErrors, LEAST_ROWS, ModelQuality, compare_classes, compare_numbers,
+    make_own_training, measure_rmse,
+};
+use super::super::data::Dataset;
+use super::super::fit::FittedBlocks;
+use super::super::held_out::{Bins, Evaluation};
+use super::super::learner::{HeldOutParts, Model, RoundInput, contribute_blocks, learner};
+use super::super::model_file::leanings;
+use super::super::reasons::{RANKED_ROWS, sample_ranked_rows};
+use super::super::table_read::read_all_rows;
+use super::later_rows::{OwnSplit, RowKeys};
+use crate::table::Table;
+
+/// One bank's rows in a trial.
+pub struct TrialBank {
+    name: String,
+    training: RowBlocks,
+    validation: Dataset,
+    /// How the validation rows were chosen, in words that follow "rows".
+    pub choice: String,
+    /// Whether dates or customers chose them.
+    pub is_ordered: bool,
+    /// The bank's labelled rows, and those of them that have the second of two classes.
+    pub counts: (usize, Option<usize>),
+    /// A few of all its rows.
+    sample: Dataset,
+}
+
+/// The joint model of a trial beside a bank's own, if the bank has enough validation rows.
+pub struct TrialGain {
+    pub classes: Option<JointAndOwn>,
+    pub errors: Option<JointAndOwnErrors>,
+}
+
+impl TrialBank {
+    /// Holds out about so many rows of a table that has the job's names.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] when the table lacks a column of the job.
+    pub fn new(
+        name: &str,
+        mut table: Table,
+        job: &Manifest,
+        permille: u16,
+    ) -> Result<Self, LearnError> {
+        let schema = job.workload.schema().ok_or(LearnError::State)?;
+        let (rows, is_binary) = (read_all_rows(&table, &job.workload)?, schema.classes.len() == 2);
+        let ordered = RowKeys::read(&table, None).split(&rows, schema, permille);
+        let is_ordered = ordered.is_some();
+        let OwnSplit { training, validation, choice } =
+            ordered.unwrap_or_else(|| OwnSplit::draw(&rows, schema, permille));
+        let cases = is_binary.then(|| rows.labels.iter().filter(|label| **label == 1).count());
+        let (counts, validation) = ((rows.count(), cases), rows.select(&validation));
+        let sample = sample_ranked_rows(&rows, is_binary, RANKED_ROWS);
+        drop(rows);
+        table.keep_rows(training);
+        let training = FittedBlocks::of_job(&table, job, name)?.rows;
+        Ok(Self { name: name.to_owned(), training, validation, choice, is_ordered, counts, sample })
+    }
+}
+
+/// The banks of a trial, and their job.
+pub struct Trial {
+    pub job: Manifest,
+    pub banks: Vec<TrialBank>,
+}
+
+impl Trial {
+    /// Returns a few rows of each bank.
+    #[must_use]
+    pub fn gather_sample(&self) -> Dataset {
+        let mut all = Dataset::empty();
+        self.banks.iter().for_each(|bank| all.append(bank.sample.clone()));
+        all
+    }
+
+    fn train(&self, workload: &Workload, privacy: &Privacy) -> Result<ModelState, LearnError> {
+        let keys = [1, 2, 3].map(|byte| Identity::from_bytes(&[byte; 64]));
+        let plain = Manifest::plain(
+            self.job.tenant.clone(),
+            keys[0].verify_key(),
+            Vec::new(),
+            PROTOCOL_ID,
+            workload.clone(),
+        );
+        let job = Manifest { privacy: privacy.clone(), code: self.job.code, ..plain };
+        let banks =
+            Vec::from_iter(self.banks.iter().map(|bank| (bank.name.as_str(), &bank.training)));
+        train_in_clear(&job, &banks, &keys)
+    }
+
+    /// Returns each bank's gain, and the joint model's quality on the validation rows of all banks.
+    ///
+    /// # Errors
+    /// When a training fails.
+    pub fn compare(&self) -> Result<(Vec<TrialGain>, Evaluation), LearnError> {
+        let Manifest { workload, code, privacy, .. } = &self.job;
+        let (state, mut all) = (self.train(workload, privacy)?, Dataset::empty());
+        let compare = |bank: &TrialBank| {
+            let rows = bank.training.sample()?.counted();
+            // The joint model has not trained on the job's own validation rows either.
+            let seen =
+                learner(workload).ok_or(LearnError::State)?.apart(&state, &rows, &bank.name)?;
+            let seen = seen.map_or_else(|| rows.into_owned(), |parts| parts.seen);
+            let (held_out, own) = (bank.validation.clone(), make_own_training(workload, &state)?);
+            let parts = HeldOutParts { seen, held_out, own };
+            let classes = compare_classes(workload, code, &state, &parts)?;
+            let errors = compare_numbers(workload, code, &state, &parts)?;
+            all.append(parts.held_out);
+            Ok(TrialGain { classes, errors })
+        };
+        let gains = self.banks.iter().map(compare).collect::<Result<_, LearnError>>()?;
+        Ok((gains, evaluate(workload, &leanings(workload, code, &state, &all)?, &all)?))
+    }
+
+    /// Returns whether a bank's own model trains on only a sample of its rows.
+    #[must_use]
+    pub fn is_sampled(&self) -> bool {
+        self.banks
+            .iter()
+            .any(|bank| bank.training.sample().is_ok_and(|own| own.rows < bank.training.rows()))
+    }
+
+    /// Returns each bank's average precision with sealed trees in place of private ones.
+    ///
+    /// # Errors
+    /// When the training fails.
+    pub fn try_sealed(
+        &self,
+        trees: Option<u32>,
+        depth: Option<u32>,
+    ) -> Result<Vec<Option<f64>>, LearnError> {
+        let schema = self.job.workload.schema().ok_or(LearnError::State)?;
+        let usual = BoostSpec::default_for(schema.clone()).with_sealed_defaults();
+        let (trees, depth) = (trees.unwrap_or(usual.trees), depth.unwrap_or(usual.depth));
+        let max_rows = self
+            .banks
+            .iter()
+            .map(|bank| bank.training.rows() as u64)
+            .fold(usual.max_rows, u64::max);
+        let sealed = Workload::Boost(BoostSpec { trees, depth, max_rows, ..usual }.into_sealed());
+        let terms = JobTerms { parties: self.job.max_parties, ..JobTerms::default() };
+        self.measure_precisions(&sealed.settled(&terms), &Privacy::None)
+    }
+
+    /// Returns the same if the epsilon covers single rows. The list is empty unless it covered customers.
+    ///
+    /// # Errors
+    /// When the training fails.
+    pub fn try_single_rows(mut self) -> Result<Vec<Option<f64>>, LearnError> {
+        match self.banks.iter_mut().filter_map(|bank| bank.training.customers.take()).count() {
+            0 => Ok(Vec::new()),
+            _ => self.measure_precisions(&self.job.workload, &self.job.privacy),
+        }
+    }
+
+    fn measure_precisions(
+        &self,
+        workload: &Workload,
+        privacy: &Privacy,
+    ) -> Result<Vec<Option<f64>>, LearnError> {
+        let (state, schema) =
+            (self.train(workload, privacy)?, workload.schema().ok_or(LearnError::State)?);
+        let measure = |TrialBank { validation, .. }: &TrialBank| {
+            let scores = leanings(workload, &self.job.code, &state, validation)?;
+            let cases = validation.labels.iter().filter(|label| **label == 1).count();
+            let quality = ModelQuality::measure(&scores, (validation, schema));
+            Ok(quality.average_precision.filter(|_| cases >= LEAST_ROWS))
+        };
+        self.banks.iter().map(measure).collect()
+    }
+}
+
+/// Trains as a job of these banks would. Sealed trees get the noise of servers with these keys.
+pub(crate) fn train_in_clear(
+    job: &Manifest,
+    banks: &[(&str, &RowBlocks)],
+    keys: &[Identity; 3],
+) -> Result<ModelState, LearnError> {
+    let (Manifest { workload, code, .. }, data) = (job, &Dataset::empty());
+    let mut state = ModelState::initial(workload, code, &Hash([0; 32]));
+    let mut learners = Vec::from_iter(banks.iter().map(|_| None));
+    for round in 0..workload.rounds() {
+        let mut sum = OpenedSum { rows: 0, body: Vec::new() };
+        for ((party, rows), kept) in banks.iter().zip(&mut learners) {
+            let turn = RoundInput { model: Model { code, state: &state }, data, party, round };
+            let (count, words) = contribute_blocks(kept, workload, &turn, rows)?;
+            sum.rows += count;
+            sum.body.resize(words.len(), 0);
+            sum.body.iter_mut().zip(words).for_each(|(sum, word)| *sum = sum.wrapping_add(word));
+        }
+        if workload.is_sealed() {
+            let label = Label(hash_parts("quorate/trial/1", &[&round.to_le_bytes()]).0);
+            let opened = open_in_clear(job, (round, label), (&state, &sum), keys.each_ref());
+            sum = opened.map_err(|why| LearnError::Data(why.detail))?;
+        }
+        let next = state.advance(workload, round, &sum)?;
+        // A model that comes back ends a job.
+        if next == state {
+            break;
+        }
+        state = next;
+    }
+    Ok(state)
+}
+
+/// Returns the figures of some scores. Probabilities of two classes also get their curves.
+pub(crate) fn evaluate(
+    workload: &Workload,
+    scores: &[Vec<f64>],
+    rows: &Dataset,
+) -> Result<Evaluation, LearnError> {
+    let schema = workload.schema().ok_or(LearnError::State)?;
+    let is_svm = workload.train().is_some_and(|spec| matches!(spec.model, ModelSpec::Svm { .. }));
+    let counted = Evaluation { rows: rows.rows as u64, ..Evaluation::default() };
+    if let Some(target) = workload.real_target() {
+        return Ok(Evaluation {
+            rmse: Some(measure_rmse(scores, (rows, schema), target)),
+            ..counted
+        });
+    } else if schema.classes.len() == 2 && !is_svm {
+        #[expect(clippy::cast_possible_truncation, reason = "weights are bounded")]
+        let weights = rows.list_weights(schema).map(|weight| weight.ceil() as i64);
+        return Ok(Bins::HELD_OUT.evaluate(scores, rows.labels.iter().copied().zip(weights)));
+    }
+    let ModelQuality { average_precision, recall, auc, log_loss } =
+        ModelQuality::measure(scores, (rows, schema));
+    Ok(Evaluation {
+        average_precision,
+        recall,
+        auc: Some(auc),
+        log_loss: (!is_svm).then_some(log_loss),
+        ..counted
+    })
+}

@@ -1,0 +1,139 @@
+//! Scores a table, chooses its alerts and explains them, for the program and for Python.
+
+use crate::learn::LearnError;
+use crate::learn::boost::OwnCovers;
+use crate::learn::data::{Dataset, UnusableValues};
+use crate::learn::model_document::ModelDocument;
+use crate::learn::model_file::ModelFile;
+use crate::learn::reasons::Reasons;
+use crate::learn::threshold::AlertChoice;
+use crate::learn::units::doubt_signs;
+use crate::schema_file::SchemaDocument;
+use crate::scoring::RowsToScore;
+use crate::table::{OwnColumns, ReadOptions, Table, TableOrigin};
+
+/// A table to score, and how to read it.
+pub struct ScoringInput<'a> {
+    pub origin: &'a TableOrigin,
+    pub options: ReadOptions,
+    /// The owner's schema file.
+    pub schema: &'a SchemaDocument,
+    /// A further column that the caller reads.
+    pub id: Option<&'a str>,
+    /// The column with the amount at stake, under the owner's name or the model's.
+    pub amount: Option<&'a str>,
+    /// Whether the caller reads all columns.
+    pub reads_all: bool,
+}
+
+/// A table with the scores of a model.
+pub struct ScoredTable {
+    /// The table with the model's names, texts and units.
+    pub table: Table,
+    pub data: Dataset,
+    /// A value for each row and class.
+    pub scores: Vec<Vec<f64>>,
+    /// Each score times the size of the row's amount. Debits may be negative.
+    pub expected_losses: Option<Vec<f64>>,
+    pub losses: Vec<UnusableValues>,
+    pub warnings: Vec<String>,
+}
+
+impl ScoredTable {
+    /// Reads a table, and scores all its rows.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] when the table cannot be read, or does not fit the model.
+    pub fn read(model: &ModelFile, input: ScoringInput<'_>) -> Result<Self, LearnError> {
+        let ScoringInput { origin, options, schema: own, id, amount, reads_all } = input;
+        let schema = model.schema()?;
+        if amount.is_some() && schema.classes.len() != 2 {
+            return Err(LearnError::Data("an amount needs a target with two classes".to_owned()));
+        }
+        let used = schema.columns.iter().map(|column| column.name.as_str()).chain(id).chain(amount);
+        let (mut table, mut warnings) =
+            own.read_table(origin, options, &schema.target, (!reads_all).then(|| used.collect()))?;
+        let rows = RowsToScore::read(&mut table, schema, &OwnColumns::default()).map_err(|error| {
+            LearnError::Data(format!(
+                "the rows do not fit the model; use --schema to map their column names, values and units: {error}"
+            ))
+        });
+        let RowsToScore { data, mut losses, warnings: more } = rows?;
+        let negative = own.count_negative(&table);
+        if negative.is_empty() {
+            warnings.extend(doubt_signs(model, &data));
+        }
+        warnings.extend(more);
+        losses.extend(negative);
+        let scores = model.scores(&data)?;
+        let weigh = |name| {
+            let amounts = table.numbers(table.position(&own.name_in_job(&table, name))?)?;
+            let losses =
+                scores.iter().enumerate().map(|(row, own)| Ok(amounts.must(row)?.abs() * own[1]));
+            losses.collect::<Result<Vec<f64>, LearnError>>()
+        };
+        let expected_losses = amount.map(weigh).transpose()?;
+        Ok(Self { table, data, scores, expected_losses, losses, warnings })
+    }
+
+    /// Returns the probability of a row's last class, or its number.
+    #[must_use]
+    pub fn score(&self, row: usize) -> f64 {
+        self.scores[row].last().copied().unwrap_or(0.0)
+    }
+
+    /// Returns the rows that meet all `choices`, the most urgent first.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] for over two classes, or a precision that the `model` has not measured.
+    pub fn choose_alerts(
+        &self,
+        model: &ModelDocument,
+        choices: &[AlertChoice],
+    ) -> Result<Vec<usize>, LearnError> {
+        if model.schema()?.classes.len() > 2 {
+            return Err(LearnError::Data(
+                "alerts need a target with two classes, or a number".to_owned(),
+            ));
+        }
+        let rank =
+            |row: usize| self.expected_losses.as_ref().map_or(self.score(row), |own| own[row]);
+        let mut rows = Vec::from_iter(0..self.scores.len());
+        rows.sort_by(|a, b| rank(*b).total_cmp(&rank(*a)));
+        for choice in choices {
+            match *choice {
+                AlertChoice::Count(count) => {
+                    rows.truncate(usize::try_from(count).unwrap_or(usize::MAX))
+                }
+                #[expect(
+                    clippy::cast_possible_truncation,
+                    clippy::cast_sign_loss,
+                    reason = "a share of a count"
+                )]
+                AlertChoice::Share(share) => {
+                    rows.truncate((share * self.scores.len() as f64).ceil() as usize)
+                }
+                AlertChoice::Score(_) | AlertChoice::Precision(_) => {
+                    let least = choice.find_threshold(model.evaluation())?.probability;
+                    rows.retain(|row| self.score(*row) >= least);
+                }
+            }
+        }
+        Ok(rows)
+    }
+
+    /// Returns the reasons of some rows.
+    ///
+    /// # Errors
+    /// As [`Reasons::new`].
+    pub fn explain(
+        &mut self,
+        model: &ModelFile,
+        covers: Option<&OwnCovers>,
+        rows: &[usize],
+    ) -> Result<Reasons, LearnError> {
+        // Otherwise each reason would scan its column of timestamps again.
+        self.table.add_derived_columns(&model.schema()?.columns);
+        Reasons::with_covers(model, covers, &self.data.select(rows))
+    }
+}
