@@ -48,7 +48,7 @@ def test_an_error_names_the_frame():
 def test_false_can_be_the_positive_class():
     amounts = np.arange(300) * 37 % 101
     rows = {"amount": amounts + 0.25, "honest": amounts < 70}
-    model = quorate.train(rows, "honest", positive=False, rounds=1, validation_fraction=0.2)
+    model = quorate.train(rows, "honest", positive=False, trees=1, validation_fraction=0.2)
     assert model.classes == ["true", "false"]
 
 

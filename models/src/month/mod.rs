@@ -148,7 +148,11 @@ impl MonthlyExport<'_> {
             if let Some(rows) = LabelledRows::read(table, &newest.rows, &schema, self.model) {
                 let (auc, fault) = rows.judge_ranking(earlier);
                 newest.profile.auc = auc;
-                findings.extend(fault.or_else(|| rows.find_denied_cases()));
+                findings.extend(
+                    fault
+                        .or_else(|| rows.find_denied_cases())
+                        .or_else(|| rows.find_reversed_ranking()),
+                );
             }
         }
 
@@ -237,8 +241,9 @@ impl MonthlyExport<'_> {
             };
         }
         let dated = days.into_iter().flat_map(|days| own.iter().filter_map(|row| days.days[*row]));
-        let cut_off = find_cut_off(&dated.collect()).filter(|_| self.checks_dates);
-        (filled, Vec::from_iter(cut_off))
+        let dated = dated.collect();
+        let faults = find_cut_off(&dated).into_iter().chain(find_gap(&dated));
+        (filled, faults.filter(|_| self.checks_dates).collect())
     }
 
     fn describe(
@@ -375,6 +380,17 @@ fn find_cut_off(days: &BTreeSet<NaiveDate>) -> Option<MonthFinding> {
     let severity = if is_holiday { Severity::Unusual } else { Severity::Doubtful };
     let text = format!("no row is dated after {last}, so the export may be cut off");
     Some(MonthFinding::new(severity, "cut-off", text).of_size(f64::from(31 - last.day())))
+}
+
+/// Finds a week without rows before the last of a month's `days`.
+fn find_gap(days: &BTreeSet<NaiveDate>) -> Option<MonthFinding> {
+    let before = [0].into_iter().chain(days.iter().map(NaiveDate::day));
+    let (gap, day) = before.zip(days).map(|(before, day)| (day.day() - before - 1, day)).max()?;
+    let text = format!(
+        "no row is dated in the {gap} days before {day}, so a part of the export may be missing"
+    );
+    (gap >= 7)
+        .then(|| MonthFinding::new(Severity::Unusual, "missing-days", text).of_size(gap.into()))
 }
 
 impl MonthProfile {

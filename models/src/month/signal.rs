@@ -18,6 +18,8 @@ const MOST_SCORED: usize = 20_000;
 const LEAST_CASES: [usize; 2] = [20, 100];
 /// The AUC that is expected of a bank's first export.
 const FIRST_AUC: f64 = 0.7;
+/// Factor by which the errors of a bank's own trees may fall while the model in use fails.
+const MOST_GAIN: f64 = 10.0;
 /// Scores from which the model in use is sure of a row.
 const SURE_SCORES: [f64; 4] = [0.2, 0.4, 0.6, 0.8];
 /// Factor by which the odds of a case among those rows may fall short of the model's.
@@ -88,12 +90,6 @@ impl<'a> LabelledRows<'a> {
             return (None, None);
         }
         let in_use = self.scored.as_ref().map(|(_, scores)| auc(scores, &self.is_case));
-        // The shares of two frequent classes look alike either way.
-        if let Some(auc) = in_use.filter(|auc| *auc < 0.4 && 5 * rarer > rows.max(500)) {
-            let text =
-                format!("the model in use has an AUC of {auc:.2}, so labels may be reversed");
-            return (None, Some(MonthFinding::new(Severity::Doubtful, "reversed-labels", text)));
-        }
         // The standard error of the AUC of random labels (Mann and Whitney, 1947).
         let error = (rows as f64 / (12.0 * cases as f64 * (rows - cases) as f64)).sqrt();
         let usual = known.unwrap_or(FIRST_AUC);
@@ -107,6 +103,15 @@ impl<'a> LabelledRows<'a> {
         let Ok(own) = own else { return (in_use, None) };
         let best = auc(&Vec::from_iter(own.iter().map(|own| own[1])), &self.is_case)
             .max(in_use.unwrap_or(0.0));
+        if let Some(in_use) =
+            in_use.filter(|_| known.is_some() && MOST_GAIN * (1.0 - best) < 1.0 - usual)
+        {
+            let text = format!(
+                "the model in use has an AUC of {in_use:.2}, but small trees reach {best:.3} instead of {usual:.2}, so a column may \
+                 give the label away"
+            );
+            return (None, Some(MonthFinding::new(Severity::Doubtful, "leaked-labels", text)));
+        }
         let before = known.map_or(String::new(), |usual| format!(" instead of {usual:.2}"));
         let text = format!(
             "no model tells the classes apart (AUC {best:.2}{before}), so the labels may belong to other rows, as after a faulty join"
@@ -117,6 +122,16 @@ impl<'a> LabelledRows<'a> {
             Some(best),
             is_doubtful.then(|| MonthFinding::new(Severity::Doubtful, "shuffled-labels", text)),
         )
+    }
+
+    /// Finds reversed labels of two frequent classes, whose shares look alike either way.
+    pub(super) fn find_reversed_ranking(&self) -> Option<MonthFinding> {
+        let cases = self.is_case.iter().filter(|own| **own).count() as f64 * self.weights[1];
+        let others = self.is_case.iter().filter(|own| !**own).count() as f64 * self.weights[0];
+        let is_balanced = 5.0 * cases.min(others) > (cases + others).max(500.0);
+        let auc = auc(&self.scored.as_ref().filter(|_| is_balanced)?.1, &self.is_case);
+        let text = format!("the model in use has an AUC of {auc:.2}, so labels may be reversed");
+        (auc < 0.4).then(|| MonthFinding::new(Severity::Doubtful, "reversed-labels", text))
     }
 
     /// Finds far more rows with the negative label than expected among those that the model in use takes for cases.
@@ -140,7 +155,8 @@ impl<'a> LabelledRows<'a> {
             });
             // A bank with less fraud than the others falls short at all scores.
             let (shortfall, [negative, _, expected, _]) = (high / low.max(1.0), sums[1]);
-            (shortfall >= MOST_SHORTFALL && negative - expected >= 3.0 * BURST)
+            // Reversed labels also put far too many cases below that score.
+            (low > 0.1 && shortfall >= MOST_SHORTFALL && negative - expected >= 3.0 * BURST)
                 .then_some((shortfall, sure, negative, expected))
         };
         let (shortfall, sure, negative, expected) =

@@ -24,7 +24,12 @@ const LOST_KIND: &str = "lost-cases";
 type Breakage = fn(&mut Vec<Payment>, &mut RandomDraws);
 
 /// The ways to break the newest month, each with the cause that must be named.
-const BREAKAGES: [(&str, Breakage); 9] = [
+const BREAKAGES: [(&str, Breakage); 10] = [
+    ("leaked-labels", |rows, _| {
+        rows.iter_mut()
+            .filter(|row| row.is_fraud)
+            .for_each(|row| (row.amount, row.hour) = (0.01, 23))
+    }),
     ("other-sign", |rows, _| rows.iter_mut().for_each(|row| row.amount = -row.amount)),
     ("shuffled-labels", |rows, draws| {
         for at in 1..rows.len() {
@@ -121,7 +126,7 @@ fn honest_months_pass_and_broken_ones_stop_with_their_cause() {
     let mut stops = Stops::default();
     run_consortium(0, 3, Training { epsilon: None, trees: None }, &mut stops);
     assert!(
-        stops.honest.is_empty() && Vec::from_iter(stops.broken.values().copied()) == [1; 11],
+        stops.honest.is_empty() && Vec::from_iter(stops.broken.values().copied()) == [1; 12],
         "{stops:#?}"
     );
 }
@@ -158,6 +163,23 @@ fn holidays_stop_no_month() {
         );
         assert!(findings.iter().all(|own| own.severity == Severity::Unusual), "{findings:?}");
     }
+}
+
+#[test]
+fn a_week_without_rows_is_a_finding() {
+    let days = |gap: u32| {
+        (1..=30)
+            .filter(|day| !(10..10 + gap).contains(day))
+            .flat_map(|day| NaiveDate::from_ymd_opt(2026, 6, day))
+            .collect()
+    };
+    assert!(find_gap(&days(6)).is_none());
+    assert!(
+        find_gap(&days(7))
+            .unwrap()
+            .text
+            .starts_with("no row is dated in the 7 days before 2026-06-17")
+    );
 }
 
 #[test]

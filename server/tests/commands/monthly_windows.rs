@@ -195,7 +195,23 @@ fn a_private_bank_charges_each_month_of_its_window() {
     let said = std::fs::read_to_string(world.path("4/log")).unwrap();
     assert_says(
         &said,
-        &["dated from 2026-02-01, which last month's joint model has not seen", "the model in use"],
+        &["in place of the new one, has not seen (dated from 2026-02-01)", "the model in use"],
+    );
+    let month = format!(
+        "QUORATE_AGGREGATOR={} quorate month 2026-02",
+        world.aggregator_url.as_ref().unwrap()
+    );
+    let script = format!(
+        "cd 4; {month}; test ! -e 2026-02.joint.json; {month} --adapt; : >live.json; ! {month} --adapt 2>&1"
+    );
+    let (said, _) = run_script(&script, &world.path(""));
+    assert_says(
+        &said,
+        &[
+            "live.json is the model of 2026-02\n",
+            "that of 2026-02 is 2026-02.joint.json",
+            "is no longer",
+        ],
     );
     let budget = world.run("party budget --store 1/bank-1 --json");
     let spent = serde_json::from_str::<Value>(&budget).unwrap()["spent"].clone();

@@ -89,7 +89,7 @@ fn two_commands_give_every_later_payment_a_score_or_a_reason() {
     assert_eq!(world.run(&format!("{renamed} --schema names.toml")), scores);
     for input in ["model.json", "new.csv", "bank2.csv", "names.toml"] {
         let replacing = format!("{renamed} --schema names.toml --out {input}");
-        assert_says(&world.fail(&replacing), &["--out names the input file"]);
+        assert_says(&world.fail(&replacing), &["is an input"]);
     }
     let without = "predict model.json new.csv bank0.csv bank2.csv";
     assert_says(&world.fail(without), &["a bank's table is missing"]);
@@ -192,7 +192,7 @@ fn after_a_restart_the_scores_are_the_plain_ones_with_the_new_flags_until_a_role
     run_loudly(&all.world, &format!("{retire} --store bank1"));
     let (job, network) = all.create_scoring(&pairs);
     let replacing = network.replace("scores.csv", "new.csv");
-    assert_says(&all.world.fail(&replacing), &["--scores names the input file"]);
+    assert_says(&all.world.fail(&replacing), &["is an input"]);
     assert_says(&all.world.fail(&all.take_part("bank1", &job, "bank1.csv")), &["is retired"]);
     run_loudly(&all.world, &format!("{retire} --store auth"));
     assert_says(

@@ -45,8 +45,8 @@ fn two_commands_turn_three_tables_into_scores() {
         assert!((found - promised).abs() < 0.15, "{printed}");
     }
     // A bank's third figure is its own average precision, and the fourth that of the joint model.
-    let gains = Vec::from_iter(read_figures(&printed).chunks(6).map(|bank| bank[3] - bank[2]));
-    assert!(gains.iter().sum::<f64>() > 0.0, "{printed}");
+    let gains = read_figures(&printed).chunks(6).filter(|bank| bank[3] > bank[2]).count();
+    assert!(gains >= 2, "{printed}");
     for (text, count) in [(promised, 1), (&printed, 3)] {
         let (_, alerts) = text.split_once("\nline,id,class,1,reasons\n").expect(text);
         let is_alert = |line: &&str| line.contains(",1,0.") && line.contains(" (value ");

@@ -111,7 +111,10 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     assert!(own != plain && own.lines().count() == plain.lines().count());
 
     let card = world.run("card bank-0.json");
-    assert_says(&card, &[limits, "share of the splits", "## On about", "figures are approximate"]);
+    assert_says(
+        &card,
+        &[limits, "Sealed trees store no gains", "## On about", "figures are approximate"],
+    );
     world.run(&format!("dossier {job} --out dossier.html"));
     let dossier = std::fs::read_to_string(world.path("dossier.html")).unwrap();
     assert_says(&dossier, &[limits, "parties</th><td>about 3", "figures are approximate"]);

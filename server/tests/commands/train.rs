@@ -128,7 +128,8 @@ fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
             &format!("id,day,amount,noise,fraud\n{}", String::from_iter((0..1200).map(line))),
         );
     }
-    let (printed, said) = folder.run(&format!("{TABLES} --target fraud --trees 2 --epsilon 3"), 0);
+    let (printed, said) = folder.run(&format!("{TABLES} --target fraud --rounds 2 --epsilon 3"), 0);
+    assert_eq!(printed.lines().count(), 5, "{printed}");
     let place = |words| said.find(words).unwrap_or_else(|| panic!("{words}: {said}"));
     let order =
         ["plan: 3 banks train 2 private trees", "rows of the rarer class", "training the model"]
@@ -138,7 +139,7 @@ fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
     for words in
         ["These are the rows dated from 2026-05-25.", "In average precision, the joint model is"]
     {
-        assert!(printed.contains(words) && page.contains(words), "{printed}");
+        assert!(said.contains(words) && page.contains(words), "{said}");
     }
     let (_, ranking) = page.split_once("share of the contributions").unwrap();
     assert!(page.contains("Calibration") && ranking.find("amount") < ranking.find("noise"));

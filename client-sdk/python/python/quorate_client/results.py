@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 import sys
 import tempfile
 import textwrap
@@ -399,7 +398,7 @@ class Model:
     def predict_proba(
         self, data: Any, *, schema: Schema | str | PathLike[str] | None = None
     ) -> npt.NDArray[np.float64]:
-        """Returns `scores` if they are probabilities. The columns follow `classes`, so the positive class is the last."""
+        """Returns `scores` if they are probabilities. The columns follow `classes`, with the positive one last."""
         if not self.classes or '"svm":' in json.dumps(self.document["workload"]):
             raise ValueError("this model gives no probabilities; use predict or scores")
         return self.scores(data, schema=schema)
@@ -466,6 +465,8 @@ class Model:
         """
         if (precision, number, share).count(None) != 2:
             raise ValueError("choose alerts by one of precision, number and share")
+        if share is not None and not 0 <= share <= 1:
+            raise ValueError(f"share is {share}, but must be a fraction such as 0.01")
         if amount is not None and len(self.classes) != 2:
             raise ValueError("amount needs a target with two classes")
         with _schema_file(schema) as own:

@@ -154,7 +154,11 @@ def _find_frauds(labels: list[str | None], target: str, positive: Any) -> npt.ND
             f"column {target} holds {found}, but needs {positive!r} and one other class; "
             "pass the class of frauds as `positive`"
         )
-    return np.array([spelled[label] == wanted for label in labels], dtype=bool)
+    frauds = np.array([spelled[label] == wanted for label in labels], dtype=bool)
+    if 0 < 4 * sum(label is not None for label in compress(labels, ~frauds)) < frauds.sum():
+        why = f"most labels are {positive!r} and count as frauds; if that is wrong, pass `positive`"
+        warnings.warn(why, stacklevel=3)
+    return frauds
 
 
 def _check_job(job: Job, key: str, period: str) -> int:

@@ -263,7 +263,7 @@ def _hold_in_memory(table: Any, link: Path) -> Iterator[int]:
 def _spell_flags(flags: Mapping[str, Any]) -> Iterator[str]:
     """Yields keyword arguments as flags. A list repeats its flag, and a dictionary gives `key=value` for each item."""
     for name, value in flags.items():
-        flag = f"--{name.replace('_', '-')}"
+        flag = "--rounds" if name == "trees" else f"--{name.replace('_', '-')}"
         if isinstance(value, Mapping):
             yield from (f"{flag}={key}={one}" for key, one in value.items())
         elif name == "positive" and value is not None:

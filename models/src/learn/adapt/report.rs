@@ -175,12 +175,12 @@ impl fmt::Display for AdaptReport {
             Seen::No => "the joint model has not seen",
             Seen::AssumedNot => "the joint model is assumed not to have seen",
             Seen::StandInNot => {
-                "last month's joint model has not seen; it stands in for the new one"
+                "last month's joint model, tested in place of the new one, has not seen"
             }
             Seen::Perhaps => "the joint model MAY HAVE SEEN",
         };
         let (rows, choice) = (self.validation_rows, &self.rows_chosen);
-        write!(f, "On {rows} rows{cases}, {choice}, which {seen}:\n{:36}", "")?;
+        write!(f, "On {rows} rows{cases} that {seen} ({choice}):\n{:36}", "")?;
         let headings = self.candidates[0].figures.list();
         headings.iter().try_for_each(|(heading, _)| write!(f, " {heading:>9}"))?;
         for CandidateLine { name, figures, .. } in &self.candidates {
@@ -190,7 +190,15 @@ impl fmt::Display for AdaptReport {
         let (measure, _) = headings[headings.len() - 1];
         match &self.objection {
             Some(why) => write!(f, "\nKept: {}; {}", self.kept, Clean(why)),
-            None => write!(f, "\nKept for the lowest {measure} of the new models: {}", self.kept),
+            None => {
+                let has_old = self.candidates.iter().any(|own| own.name == Candidate::Old);
+                let old = if has_old {
+                    "\nThe model in use lacks the newest rows, so it stays only if that one is clearly worse."
+                } else {
+                    ""
+                };
+                write!(f, "\nKept for the lowest {measure}: {}{old}", self.kept)
+            }
         }
     }
 }

@@ -119,11 +119,7 @@ pub fn find_regression(
     let [old_settings, settings] =
         [old, new].map(|model| serde_json::to_value(&model.workload).map(keep_settings).ok());
     let has_same_settings = old_settings == settings;
-    // With equal settings, the validation rows would favour `old`, which may have seen them.
-    let validation = match has_same_settings {
-        true => HashSet::new(),
-        false => list_validation_rows(new, &new_rows, party)?,
-    };
+    let validation = list_validation_rows(new, &new_rows, party)?;
     let is_same_kind = old.workload.is_sealed() && new.workload.is_sealed()
         || has_same_settings && new.workload.has_boosted_trees();
     // Private trees memorise no rows, and so have no lead over the reference.
@@ -174,7 +170,10 @@ pub fn find_regression(
         })
     };
     let all: Vec<usize> = (0..rows.len()).collect();
-    let held_out = all.iter().copied().filter(|place| validation.contains(&rows[*place])).collect();
+    let is_held_out = |place: usize| validation.contains(&rows[place]);
+    // With equal settings, the validation rows would favour `old`, which may have seen them.
+    let held_out =
+        all.iter().copied().filter(|place| !has_same_settings && is_held_out(*place)).collect();
     // A weighted table has far more positive rows than a model predicts. Its reversed labels exceed `max_positive`.
     let is_reversed = old.schema()?.classes.len() == 2
         && new.schema()?.find_weight().is_none()
@@ -192,9 +191,13 @@ pub fn find_regression(
     let has_cases = matches!(loss, Loss::Log)
         && old.schema()?.classes.len() == 2
         && old_rows.labels == new_rows.labels;
-    let reference = (!is_same_kind).then_some(reference.as_slice());
-    let lost =
-        has_cases.then(|| find_lost_cases(&new_rows.labels, &old_scores, &new_scores, reference));
+    // The old model may have memorised a case. So the new one must have seen it, and be of the same kind or lose to the reference.
+    let is_fair = |place: usize| {
+        let is_known = to_odds(&reference[place]) > 2.0 * to_odds(&new_scores[place]);
+        !is_held_out(place) && (is_same_kind || is_known)
+    };
+    let lost = has_cases.then(|| find_lost_cases(&new_rows.labels, &old_scores, &new_scores));
+    let lost = lost.map(|lost| Vec::from_iter(lost.into_iter().filter(|place| is_fair(*place))));
     let lost = lost.filter(|lost| {
         let cases = new_rows.labels.iter().filter(|label| **label == 1).count();
         lost.len() >= LEAST_LOST.0 && lost.len() as f64 >= LEAST_LOST.1 * cases as f64
@@ -210,30 +213,27 @@ pub fn find_regression(
     Ok(worse.or(is_reversed.then(|| reversed.to_owned())).or(lost))
 }
 
+fn to_odds(scores: &[f64]) -> f64 {
+    scores[1] / scores[0].max(LEAST_PROBABILITY)
+}
+
 /// Returns the cases that the old model caught, with as many alerts as there are cases, and that the new one misses by far.
-/// With a `reference`, a case counts only if that also finds it, because the old model may have memorised it.
-fn find_lost_cases(
-    labels: &[u32],
-    old: &[Vec<f64>],
-    new: &[Vec<f64>],
-    reference: Option<&[Vec<f64>]>,
-) -> Vec<usize> {
-    let odds =
-        |scores: &[Vec<f64>], row: usize| scores[row][1] / scores[row][0].max(LEAST_PROBABILITY);
+fn find_lost_cases(labels: &[u32], old: &[Vec<f64>], new: &[Vec<f64>]) -> Vec<usize> {
     let cases = labels.iter().filter(|label| **label == 1).count();
-    let [before, now] = [old, new].map(|scores| {
-        let mut all = Vec::from_iter((0..labels.len()).map(|row| odds(scores, row)));
-        *all.select_nth_unstable_by(cases.saturating_sub(1), |a, b| b.total_cmp(a)).1
+    let [old, new] = [old, new].map(|scores| Vec::from_iter(scores.iter().map(|own| to_odds(own))));
+    let [before, now] = [&old, &new].map(|odds| {
+        *odds.clone().select_nth_unstable_by(cases.saturating_sub(1), |a, b| b.total_cmp(a)).1
     });
-    let plain = 2.0 * cases as f64 / (labels.len() - cases) as f64;
+    let average = cases as f64 / (labels.len() - cases) as f64;
+    // A few timid trees are sure of no row. They have lost no particular kind, so their loss judges them.
+    if new.iter().all(|odds| *odds < 5.0 * average) {
+        return Vec::new();
+    }
     let is_lost = |&row: &usize| {
-        let [old, new] = [old, new].map(|scores| odds(scores, row));
-        let is_missed = [now, plain]
-            .into_iter()
-            .zip(LOST_ODDS)
-            .any(|(least, by)| new < least && by * new <= old);
-        let is_known = reference.is_none_or(|reference| odds(reference, row) > 2.0 * new);
-        labels[row] == 1 && old >= before && is_missed && is_known
+        let mut limits = [now, 2.0 * average].into_iter().zip(LOST_ODDS);
+        labels[row] == 1
+            && old[row] >= before
+            && limits.any(|(least, by)| new[row] < least && by * new[row] <= old[row])
     };
     (0..labels.len()).filter(is_lost).collect()
 }

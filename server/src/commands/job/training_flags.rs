@@ -33,7 +33,7 @@ pub(in crate::commands) struct TrainingFlags {
     #[arg(long, value_parser = list_schemes(), hide_possible_values = true)]
     pub(in crate::commands) scheme: Option<String>,
     /// Number of training rounds, trees, or passes over the rows. The default depends on the model.
-    #[arg(long, alias = "trees")]
+    #[arg(long)]
     pub(in crate::commands) rounds: Option<u32>,
     /// Fraction of its rows that every party excludes from training to measure the model, from 0.01
     /// to 0.5.

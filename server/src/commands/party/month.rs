@@ -137,15 +137,14 @@ async fn run_month(
     let is_known = folder.has_accepted(&record);
     let (titles, title) = (folder.list_titles(), args.title());
     let is_repeated = args.title.is_some() && !titles.iter().any(|own| own == title);
-    if is_known && !is_repeated {
+    let last = titles.last().map_or(title, String::as_str);
+    if is_known && !is_repeated && args.adapt == folder.has_chosen(last) {
         // Fetching the job again could bring back a model that a repetition has replaced.
-        let title = titles.last().map_or(title, String::as_str);
         ensure!(
-            folder.has_chosen(title)
-                || ModelFile::read(LIVE.as_ref()).is_ok_and(|model| model.title == title),
-            "the month is done, but {LIVE} is no longer the model of {title}; to fetch that again, remove {LIVE}"
+            ModelFile::read(LIVE.as_ref()).is_ok_and(|model| args.adapt || model.title == last),
+            "the month is done, but {LIVE} is no longer the model of {last}; to fetch that again, remove {LIVE}"
         );
-        announce(args, folder, title);
+        announce(args, last);
         return Ok(());
     }
     if let [replaced @ .., last] = titles.as_slice() {
@@ -184,7 +183,7 @@ async fn run_month(
         false => None,
     };
     folder.accept(title, &record, chosen)?;
-    announce(args, folder, title);
+    announce(args, title);
     Ok(())
 }
 
@@ -196,8 +195,8 @@ async fn choose(
     joint: ModelFile,
 ) -> anyhow::Result<ChosenModel> {
     let (month, schema) = (args.month.clone(), SchemaDocument::read(Path::new(SCHEMA))?);
-    let [earlier, in_use] =
-        [folder.locate_earlier_joint(), LIVE.into()].map(|file| ModelFile::read(&file).ok());
+    let [earlier, in_use] = [folder.locate_earlier_joint(), folder.locate_replaced_model()]
+        .map(|file| ModelFile::read(&file).ok());
     let compare = move || {
         let own = schema.file.adapted();
         let table = &read_table(
@@ -234,11 +233,17 @@ async fn choose(
     }
 }
 
-fn announce(args: &MonthArgs, folder: &MonthFolder, title: &str) {
-    match (args.json, folder.has_chosen(title)) {
+fn announce(args: &MonthArgs, title: &str) {
+    match (args.json, ModelFile::read(LIVE.as_ref()).ok().filter(|model| model.title != title)) {
         (true, _) => say!("{}", json!({ "model": LIVE, "title": title })),
-        (false, true) => say!("{LIVE} is the model that the comparison of {title} has chosen"),
-        (false, false) => say!("{LIVE} is the model of {title}"),
+        (false, None) => say!("{LIVE} is the model of {title}"),
+        (false, Some(model)) => {
+            say!(
+                "{LIVE} is the model {:?}; that of {title} is {}.joint.json",
+                model.title,
+                args.month
+            );
+        }
     }
 }
 

@@ -124,7 +124,7 @@ impl MonthFolder {
     pub(super) fn locate_earlier_joint(&self) -> PathBuf {
         let file =
             self.find_earlier_month().ok().flatten().map(|(month, _)| PathBuf::from(month + JOINT));
-        file.filter(|file| file.exists()).unwrap_or_else(|| self.locate(".before.json"))
+        file.filter(|file| file.exists()).unwrap_or_else(|| self.locate_replaced_model())
     }
 
     /// Returns the titles of the jobs that have given this month a model, the latest last.
@@ -133,15 +133,20 @@ impl MonthFolder {
         text.lines().map(str::to_owned).collect()
     }
 
+    /// Returns the file in which a training saves the model that was in use.
+    pub(super) fn locate_replaced_model(&self) -> PathBuf {
+        self.locate(".before.json")
+    }
+
     /// Returns the file of the model that was in use when the month began.
     pub(super) fn locate_earlier_model(&self) -> PathBuf {
-        Some(self.locate(".before.json"))
+        Some(self.locate_replaced_model())
             .filter(|file| file.exists())
             .unwrap_or_else(|| LIVE.into())
     }
 
     pub(super) fn prepare_models(&self) -> anyhow::Result<()> {
-        let before = self.locate(".before.json");
+        let before = self.locate_replaced_model();
         if !before.exists() && matches!(read_record(&self.month), Ok(None)) {
             copy_model(LIVE.as_ref(), &before)?;
         }
@@ -162,9 +167,12 @@ impl MonthFolder {
     ) -> anyhow::Result<()> {
         if chosen.is_some() {
             copy_model(NEW.as_ref(), &self.locate(JOINT))?;
+        } else if self.list_titles().iter().any(|own| self.has_chosen(own)) {
+            // It would pass for the month's latest joint model.
+            fs::remove_file(self.locate(JOINT))?;
         }
         match chosen.unwrap_or(ChosenModel::Joint) {
-            ChosenModel::Old => {}
+            ChosenModel::Old => copy_model(&self.locate_replaced_model(), LIVE.as_ref())?,
             ChosenModel::Joint => copy_model(NEW.as_ref(), LIVE.as_ref())?,
             ChosenModel::Adapted(model) => {
                 write(LIVE.as_ref(), serde_json::to_vec(&model.document(None)?)?)?

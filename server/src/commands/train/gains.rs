@@ -8,6 +8,9 @@ use serde::Serialize;
 /// Stands for a figure that too few rows support.
 const NO_FIGURE: &str = "-";
 
+/// Cases below which a comparison is rough.
+const FEW_CASES: usize = 100;
+
 /// The joint model beside a bank's own, on that bank's validation rows.
 #[derive(Clone, Copy, Serialize)]
 #[serde(untagged)]
@@ -87,6 +90,17 @@ impl GainTable {
         let mut table =
             Self { header, rows, measure, pairs: pairs.collect(), sentences: Vec::new() };
         table.sentences.push(table.describe_gains());
+        let is_rough = |gain| {
+            matches!(
+                gain,
+                Some(BankGain::Classes(JointAndOwn { positives: Some(..FEW_CASES), .. }))
+            )
+        };
+        table.sentences.extend(
+            banks.iter().any(|bank| is_rough(bank.1)).then(|| {
+                format!("With under {FEW_CASES} cases, a difference of 0.05 can be chance.")
+            }),
+        );
         Some(table)
     }
 
@@ -125,8 +139,16 @@ impl GainTable {
     }
 
     /// Adds the average precision that each bank gets from another model, if there is one.
-    pub(super) fn add_precisions(&mut self, heading: &'static str, precisions: &[Option<f64>]) {
-        self.header.extend((!precisions.is_empty()).then_some(heading));
+    pub(super) fn add_precisions(
+        &mut self,
+        heading: &'static str,
+        model: &str,
+        precisions: &[Option<f64>],
+    ) {
+        if !precisions.is_empty() {
+            self.header.push(heading);
+            self.sentences.push(format!("{heading} is that of {model}."));
+        }
         for (row, precision) in self.rows.iter_mut().zip(precisions) {
             row.push(precision.map_or(NO_FIGURE.to_owned(), |own| format!("{own:.3}")));
         }
@@ -146,7 +168,7 @@ impl GainTable {
                 };
             }
         }
-        [text, self.sentences.join("\n")].join("\n")
+        text
     }
 }
 
@@ -172,8 +194,12 @@ mod tests {
             "bank   rows  cases  AP alone  AP joint  AUC alone  AUC joint",
             "small     -      -         -         -          -          -",
             "large   600     31     0.400     0.450      0.800      0.900",
-            "In average precision, the joint model is better for large.",
         ];
+        let sentences = [
+            "In average precision, the joint model is better for large.",
+            "With under 100 cases, a difference of 0.05 can be chance.",
+        ];
+        assert_eq!(table.sentences, sentences);
         assert_eq!(table.to_text().lines().skip(1).collect::<Vec<_>>(), lines);
         assert!(GainTable::new(&[("small", None)]).is_none());
     }

@@ -22,7 +22,7 @@ use quorate_client::result_file::replace_file;
 use quorate_client::table::args::TableArgs;
 use quorate_protocols::job::Manifest;
 use quorate_service::commands::client::service;
-use quorate_service::commands::messages::{MessageLevel, tell};
+use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 use quorate_service::commands::serve::wait_for_closed_stdin;
 use quorate_service::http::serve::signals;
 use quorate_service::say;
@@ -161,8 +161,12 @@ impl TrainingSummary {
     fn tabulate(&self) -> Option<GainTable> {
         let names = self.banks.iter().map(|bank| bank.name.as_str());
         let mut table = GainTable::new(&Vec::from_iter(names.zip(self.gains.iter().copied())))?;
-        table.add_precisions("AP by row", &self.by_row);
-        table.add_precisions("AP sealed", &self.noiseless);
+        table.add_precisions(
+            "AP by row",
+            "an epsilon that covers single rows instead of customers",
+            &self.by_row,
+        );
+        table.add_precisions("AP sealed", "sealed trees, which have no epsilon", &self.noiseless);
         table.add_choices(&self.choices);
         Some(table)
     }
@@ -221,7 +225,11 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     let report = report.map(|file| format!(" and {}", file.display())).unwrap_or_default();
     tell(MessageLevel::Saved, format_args!("wrote {}{report}", args.out.display()));
     match (summary.tabulate(), &summary.validation) {
-        (Some(table), _) => say!("{}", table.to_text()),
+        (Some(table), _) => {
+            say!("{}", table.to_text());
+            // Scripts read the standard output as a table.
+            table.sentences.iter().for_each(tell_plain);
+        }
         (None, Some(validation)) => say!("All banks together, {validation}"),
         (None, None) => {}
     }
