@@ -148,11 +148,8 @@ impl MonthlyExport<'_> {
             if let Some(rows) = LabelledRows::read(table, &newest.rows, &schema, self.model) {
                 let (auc, fault) = rows.judge_ranking(earlier);
                 newest.profile.auc = auc;
-                findings.extend(
-                    fault
-                        .or_else(|| rows.find_denied_cases())
-                        .or_else(|| rows.find_reversed_ranking()),
-                );
+                findings.extend(fault.or_else(|| rows.find_denied_cases()));
+                findings.extend(rows.find_reversed_ranking());
             }
         }
 
