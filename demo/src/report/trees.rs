@@ -13,7 +13,7 @@ const COLUMNS: usize = 15;
 /// What the page of boosted trees shows beside the others.
 #[derive(Clone, Debug)]
 pub struct TreeFigures {
-    /// Columns and their shares of what all splits gained.
+    /// Columns and their shares of the contributions.
     importance: Vec<(String, f64)>,
     /// Mean predicted probability and observed share of the second of two classes.
     calibration: Vec<(f64, f64)>,

@@ -1,11 +1,11 @@
 //! Tests whether a month's labels still belong to their rows.
 
-use quorate_protocols::workload::{BoostSpec, Schema, Workload};
+use quorate_protocols::workload::{Schema, Workload};
 
 use super::labels::BURST;
 use super::{MonthFinding, Severity};
 use crate::learn::choice::later_rows::RowKeys;
-use crate::learn::choice::reference::score_unseen;
+use crate::learn::choice::reference::{make_reader, score_unseen};
 use crate::learn::data::Dataset;
 use crate::learn::metrics::auc;
 use crate::learn::model_file::ModelFile;
@@ -47,7 +47,7 @@ impl<'a> LabelledRows<'a> {
         schema: &Schema,
         model: Option<&'a ModelFile>,
     ) -> Option<Self> {
-        let workload = Workload::Boost(BoostSpec::default_for(schema.clone()));
+        let workload = make_reader(schema);
         let all = (schema.classes.len() == 2).then(|| read_all_rows(table, &workload).ok())??;
         let classes = [0, 1].map(|label| {
             Vec::from_iter(rows.iter().copied().filter(|row| all.labels[*row] == label))

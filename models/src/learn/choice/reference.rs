@@ -1,12 +1,17 @@
 //! Implements the reference of a bank's checks: small trees that score each row without having seen it.
 
-use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
+use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Schema, Workload};
 
 use super::super::LearnError;
 use super::super::data::Dataset;
 use super::super::model_file::leanings;
 use super::super::plaintext_reference::alone;
 use super::later_rows::FOLDS;
+
+/// Returns a training that reads the columns of `schema`.
+pub(crate) fn make_reader(schema: &Schema) -> Workload {
+    Workload::Boost(BoostSpec::default_for(schema.clone()))
+}
 
 /// Returns the scores of `rows`, which `workload` has read. Trees on the other `folds` score each fold.
 pub(crate) fn score_unseen(

@@ -84,6 +84,26 @@ pub struct Trial {
 }
 
 impl Trial {
+    /// Returns whether a job holds out each party's newest rows.
+    #[must_use]
+    pub fn validates_by_date(job: &Manifest) -> bool {
+        matches!(&job.workload, Workload::Boost(spec) if spec.validates_by_date())
+    }
+
+    /// Returns the job's model in words.
+    #[must_use]
+    pub fn describe_model(&self) -> String {
+        let Workload::Boost(spec) = &self.job.workload else {
+            return self.job.workload.name().to_owned();
+        };
+        let kind = match (spec.is_private(), spec.is_sealed()) {
+            (true, _) => "private",
+            (false, true) => "sealed",
+            (false, false) => "exact",
+        };
+        format!("{} {kind} trees of depth {}", spec.trees, spec.depth)
+    }
+
     /// Returns a few rows of each bank.
     #[must_use]
     pub fn gather_sample(&self) -> Dataset {

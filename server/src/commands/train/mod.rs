@@ -293,7 +293,7 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let sample = trial.as_ref().map(Trial::gather_sample);
     let contributions =
         sample.map(|rows| rank_columns(&model, covers.as_ref(), &rows)).unwrap_or_default();
-    let choice = if trial::validates_by_date(&manifest) {
+    let choice = if Trial::validates_by_date(&manifest) {
         "with the newest dates"
     } else {
         "drawn at random"

@@ -9,7 +9,6 @@ use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::TableOrigin;
 use quorate_client::table::args::TableArgs;
 use quorate_protocols::job::Manifest;
-use quorate_protocols::workload::Workload;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, name_table, tell_remarks};
@@ -19,13 +18,9 @@ use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary};
 /// Rows of the rarer class below which even a model without noise is mostly chance.
 const FEW_CASES: usize = 50;
 
-pub(super) fn validates_by_date(job: &Manifest) -> bool {
-    matches!(&job.workload, Workload::Boost(spec) if spec.validates_by_date())
-}
-
 /// Returns whether a second training gives figures that the job does not.
 fn is_needed(Trial { job, banks }: &Trial) -> bool {
-    let is_better = !validates_by_date(job) && banks.iter().any(|bank| bank.is_ordered);
+    let is_better = !Trial::validates_by_date(job) && banks.iter().any(|bank| bank.is_ordered);
     match job.workload.holds_out() {
         true => is_better || job.workload.has_private_trees(),
         false => job.workload.held_out_fault().is_none() && job.noise_of_parties().is_none(),
@@ -62,19 +57,7 @@ pub(super) async fn prepare(
     tell_remarks(banks, doubts);
     let rows: usize = trial.banks.iter().map(|bank| bank.counts.0).sum();
     let cases: Option<usize> = trial.banks.iter().map(|bank| bank.counts.1).sum();
-    let model = match &job.workload {
-        Workload::Boost(spec) => {
-            let kind = if spec.is_private() {
-                "private"
-            } else if spec.is_sealed() {
-                "sealed"
-            } else {
-                "exact"
-            };
-            format!("{} {kind} trees of depth {}", spec.trees, spec.depth)
-        }
-        other => other.name().to_owned(),
-    };
+    let model = trial.describe_model();
     let with = cases.map_or(String::new(), |cases| format!(" with {cases} cases"));
     let then =
         if is_needed(&trial) { ", and then again without some rows, to compare" } else { "" };
