@@ -18,10 +18,11 @@ pub const CARD: SecurityProperties = SecurityProperties {
     ],
     utility: "Each tree chooses among about eight thresholds of a column, by sums with noise, and its values are rounded. \
               The servers exchange about 38 requests per round.",
-    leakage: "one winner and up to three values per node, and counts. All of them follow from sums with noise, which makes \
-              rebuilding rows hard but bounds nothing over many trainings. In edition 6, the winners are exact, and give \
-              the rows of a rare class away. Like every model, the trees can reveal that a known row was used. Private trees \
-              open only winners and sums with noise, within their epsilon.",
+    leakage: "one winner and up to three values per node, and counts. All of them follow from sums with noise, which covers \
+              one row and has no budget. A party that invents rows can test a known row in one training, and rebuild \
+              repeated rows of a rare class. In edition 6, the winners are exact, and give single ones away too. Like every \
+              model, the trees can reveal that a known row was used. Private trees open only winners and sums with noise, \
+              within their epsilon.",
     assumptions: &[
         "No two of the aggregator, the first authority and the second authority collude. Any two see the histograms.",
         "One cheating server can only stop the job or bias its own noise. \

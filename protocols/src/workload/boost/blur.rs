@@ -1,7 +1,7 @@
 //! Implements the size of the noise in sealed sums and values, and the bound on a row that it relies on.
 //!
 //! A member who invents its rows can silence the others' common rows, so that each value counts
-//! their rare ones. The noise hides these counts as long as no row moves G by more than its weight.
+//! their rare ones. The noise blurs one row's part, as long as no row moves G by more than its weight.
 //! A class's gradient is at most 1 anyway. A number's residual is divided by a public *reach* and
 //! clipped to 1, which is the gradient of Huber's loss (Annals of Mathematical Statistics, 1964).
 //!
@@ -17,7 +17,7 @@ use crate::payload::SLOPE_BITS;
 use crate::workload::Workload;
 
 /// A uniform term of a value's noise spans 2^this rows, which gives a deviation of 6.5 rows.
-/// `docs/leakage.md` has the measurements.
+/// `docs/leakage.md` shows what a member learns despite it.
 const TERM_BITS: u32 = 3;
 /// The density of one share's noise in a sum halves over so many rows. That gives a deviation of 4.6
 /// rows, and of 8 for all three shares.

@@ -101,8 +101,8 @@ impl TreeKind {
             }
             Self::Sealed => {
                 "The servers check each other, so one that cheats can only stop the job or bias its own noise. \
-                 A party that invents its rows can steer the splits, and learns more about the cases of the others \
-                 with each training."
+                 A party that invents its rows can steer the splits, test a known case of the others in one \
+                 training, and rebuild their repeated cases."
             }
             Self::Private => {
                 "The servers check each other, so one that cheats can only stop the job or bias its own noise."

@@ -214,8 +214,9 @@ fn describe(decision: &Decision) -> anyhow::Result<String> {
     let mut lines = vec![match decision.level {
         Level::Sealed { trainings } => format!(
             "Level: sealed. A row is in at most {trainings} sealed trainings, and jobs with noise \
-             spend at most epsilon {epsilon} on a {unit}. Sealed trees make rebuilding a row hard, but \
-             guarantee nothing."
+             spend at most epsilon {epsilon} on a {unit}. Sealed trees hide the sums from each \
+             server, but another member can test a known row and rebuild repeated ones. Only \
+             --private protects against other members."
         ),
         Level::Private { .. } => format!(
             "Level: private. Only jobs with noise read the rows. Together they spend at most \

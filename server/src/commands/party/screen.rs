@@ -285,8 +285,9 @@ mod tests {
                    columns = [{ name = 'x', kind = 'weekday' }]\n";
         let text = request_at(job, "bank-1", &["a", "b"]).text(false);
         let trust = "The servers check each other, so one that cheats can only stop the job or bias \
-                     its own noise. A party that invents its rows can steer the splits, and learns \
-                     more about the cases of the others with each training. Any two of the aggregator, the searcher a \
+                     its own noise. A party that invents its rows can steer the splits, test a known \
+                     case of the others in one training, and rebuild their repeated cases. \
+                     Any two of the aggregator, the searcher a \
                      and the dealer b together can see the histograms.";
         assert!(text.contains(&format!("\n  trust    {trust}\n")), "{text}");
         assert!(
