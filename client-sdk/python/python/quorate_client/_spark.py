@@ -8,12 +8,13 @@ identity and store stay on the driver.
 from __future__ import annotations
 
 import os
+import re
 import secrets
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 import pyarrow as pa
@@ -33,11 +34,22 @@ class _Folder:
 
     uri: str
     key: bytes = field(repr=False)
+    #: Joins the parsed path and never the URI, which may end in options or a fragment.
+    subfolder: str = ""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # An executor opens the file system itself, with its own settings and credentials.
+        return _Folder, (self.uri, self.key, self.subfolder)
+
+    @cached_property
+    def _parsed(self) -> tuple[Any, str]:
+        # Spark calls the same buckets `s3a`.
+        system, path = pyarrow.fs.FileSystem.from_uri(re.sub("^s3a://", "s3://", self.uri))
+        return system, path.rstrip("/")
 
     def locate(self, name: str) -> tuple[Any, str]:
-        # Spark calls the same buckets `s3a`.
-        system, path = pyarrow.fs.FileSystem.from_uri(self.uri.replace("s3a://", "s3://", 1))
-        return system, f"{path}/{name}".rstrip("/")
+        system, path = self._parsed
+        return system, "/".join([path, *filter(None, [self.subfolder, name])])
 
     def write(self, content: bytes) -> str:
         name = secrets.token_bytes(24)
@@ -196,8 +208,11 @@ def pin_frame(
     """Fixes the rows of a frame for a `with` block. Yields their sample, and the function that asks their shards."""
     place = _choose_work(frame.sparkSession) if work is None else os.fspath(work)
     place = place if ":/" in place else os.path.abspath(os.path.expanduser(place))
-    folder = _Folder(f"{place.rstrip('/')}/quorate-{secrets.token_hex(8)}", secrets.token_bytes(32))
+    folder = _Folder(place, secrets.token_bytes(32), f"quorate-{secrets.token_hex(8)}")
     system, path = folder.locate("")
+    # `create_dir` accepts an existing folder, whose files would then be erased with ours.
+    if system.get_file_info(path).type != pyarrow.fs.FileType.NotFound:
+        raise FileExistsError(f"the temporary folder {path} already exists; call the job again")
     system.create_dir(path)
     try:
         shards = _Shards(frame, folder)
