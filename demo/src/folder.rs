@@ -9,6 +9,25 @@ use serde::{Deserialize, Serialize};
 /// The schemes of the real runs with noise, each in a folder of its own.
 pub const RUNS: [&str; 2] = ["elgamal", "paillier"];
 
+/// The folders of processes and parties whose names have no number.
+const NAMED_FOLDERS: [&str; 12] = [
+    "aggregator",
+    "authority-a",
+    "authority-b",
+    "antenna-a",
+    "antenna-b",
+    "antenna-c",
+    "bureau",
+    "employer",
+    "lender",
+    "network",
+    "registry",
+    "treasury",
+];
+
+/// What precedes the number in the folder of any other party.
+const NUMBERED_FOLDERS: [&str; 4] = ["band-", "bank", "bank-", "party-"];
+
 /// File that marks a folder as written by a demo.
 const MARK: &str = ".quorate-demo";
 
@@ -100,12 +119,22 @@ fn own_folders(out: &Path) -> std::io::Result<Vec<PathBuf>> {
     for folder in runs.chain([out.to_owned()]) {
         for entry in folder.read_dir()? {
             let entry = entry?;
-            if entry.file_type()?.is_dir() {
+            if entry.file_type()?.is_dir() && entry.file_name().to_str().is_some_and(is_own_name) {
                 found.push(entry.path());
             }
         }
     }
     Ok(found)
+}
+
+/// Returns whether a demo gives this name to a folder. A user's folder may hold a `store` or a `data.csv`, too.
+fn is_own_name(name: &str) -> bool {
+    let stem = name.trim_end_matches(|c: char| c.is_ascii_digit());
+    if stem == name {
+        NAMED_FOLDERS.contains(&name) || RUNS.contains(&name)
+    } else {
+        NUMBERED_FOLDERS.contains(&stem)
+    }
 }
 
 /// Writes a file of JSON for people, too.
@@ -126,6 +155,33 @@ mod tests {
     use std::os::unix::ffi::OsStrExt as _;
 
     use super::*;
+
+    #[test]
+    fn a_users_folder_keeps_its_store_and_its_data() {
+        let folder = tempfile::tempdir().unwrap();
+        let out = prepare_folder(folder.path(), None).unwrap();
+        let own = ["aggregator", "bank-1", "bank01", "lender", "elgamal/party-10"];
+        let foreign = ["mine", "bank", "bank-1.old", "aggregator2", "elgamal/mine"];
+        let database =
+            |dir: &str| out.join(dir).join("store").join(quorate_client::store::DATABASE);
+        let data = |dir: &str| out.join(dir).join("data.csv");
+        for dir in own.into_iter().chain(foreign) {
+            std::fs::create_dir_all(out.join(dir).join("store")).unwrap();
+            std::fs::write(database(dir), "").unwrap();
+            std::fs::write(data(dir), "").unwrap();
+        }
+        remove_stores(&out).unwrap();
+        for dir in own {
+            assert!(!database(dir).exists() && data(dir).exists(), "{dir}");
+        }
+        prepare_folder(&out, None).unwrap();
+        for dir in own {
+            assert!(!out.join(dir).exists(), "{dir}");
+        }
+        for dir in foreign {
+            assert!(database(dir).exists() && data(dir).exists(), "{dir}");
+        }
+    }
 
     #[test]
     fn only_a_demos_folder_is_emptied() {

@@ -30,7 +30,7 @@ const TWICE_ONE_OF: u32 = 200;
 /// the target.
 type ColumnAssignment = &'static [(&'static str, &'static [&'static str])];
 
-/// Cuts of the data sets that the demo knows.
+/// Cuts of the data sets that the demo knows. A party's folder is cleared only if `folder.rs` lists its name.
 fn known_rule(name: &str) -> Option<ColumnAssignment> {
     Some(match name {
         "credit_default" => &[
