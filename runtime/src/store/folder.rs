@@ -207,7 +207,10 @@ pub(super) fn lock_copies(dir: &Path) -> Result<fs::File, StoreError> {
 /// Lets go of what copies hold, also one that was killed: what is erased would stay there.
 pub(super) fn clear(dir: &Path) -> Result<(), StoreError> {
     for entry in fs::read_dir(dir).map_err(StoreError::io(dir))?.flatten() {
-        if entry.file_name().to_string_lossy().starts_with(HELD) {
+        // The user names the store's folder, and may keep a `copying-notes` in it.
+        let name = entry.file_name();
+        let id = name.to_str().and_then(|name| name.strip_prefix(HELD));
+        if id.is_some_and(|id| id.len() == 16 && id.bytes().all(|byte| byte.is_ascii_hexdigit())) {
             fs::remove_dir_all(entry.path()).map_err(StoreError::io(&entry.path()))?;
         }
     }
@@ -337,6 +340,17 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    async fn a_start_keeps_folders_that_only_begin_like_those_of_a_copy() {
+        let folder = tempfile::tempdir().unwrap();
+        let foreign = ["copying-2026", "copying-notes-of-january"].map(|n| folder.path().join(n));
+        for dir in &foreign {
+            fs::create_dir(dir).unwrap();
+        }
+        drop(Store::open(folder.path()).await.unwrap());
+        assert!(foreign.iter().all(|dir| dir.is_dir()));
+    }
+
+    #[tokio::test]
     async fn an_open_store_is_measured_and_copied_as_it_is_at_one_moment() {
         let (folder, job) = (tempfile::tempdir().unwrap(), "ab".repeat(32));
         let dir = folder.path().join("store");
@@ -364,7 +378,7 @@ mod tests {
 
         // What a copy held that was killed goes with the next start.
         drop(store);
-        let held = dir.join("copying-0");
+        let held = dir.join("copying-0123456789abcdef");
         fs::create_dir(&held).unwrap();
         drop(Store::open(&dir).await.unwrap());
         assert!(!held.exists());
