@@ -8,7 +8,14 @@ binary=$1 notices=$2 root=$3/root
 here=$(cd "$(dirname "$0")/../.." && pwd)
 doc=$root/usr/share/doc
 umask 022
-rm -rf "$3"
+# Only an earlier layout is replaced.
+if [ -f "$3/.quorate-image" ]; then
+    rm -rf "$root" "$3/stores"
+elif [ -e "$root" ] || [ -e "$3/stores" ]; then
+    echo "$3 has a root or stores that this script did not mark as its own; remove them, or name another folder" >&2
+    exit 1
+fi
+install -D -m 644 /dev/null "${3:?}/.quorate-image"
 
 install -D "$binary" "$root/quorate"
 install "$binary-authority" "$root/quorate-authority"

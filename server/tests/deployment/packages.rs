@@ -41,6 +41,27 @@ fn quorate() -> Command {
 }
 
 #[test]
+fn the_layout_of_the_image_erases_only_an_earlier_layout() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name);
+    // The script clears the folder first, and then stops at the missing program.
+    let lay_out = || {
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("container/root.sh");
+        let mut command = Command::new(script);
+        command.args([path("missing"), path("missing")]).arg(folder.path());
+        text(&command.output().unwrap().stderr)
+    };
+    fs::create_dir(path("stores")).unwrap();
+    fs::write(path("thesis"), "").unwrap();
+    assert!(lay_out().contains("name another folder") && path("stores").exists());
+    fs::remove_dir(path("stores")).unwrap();
+    lay_out();
+    fs::create_dir(path("stores")).unwrap();
+    lay_out();
+    assert!(!path("stores").exists() && path("thesis").exists());
+}
+
+#[test]
 fn the_image_holds_all_that_the_program_needs() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
