@@ -242,7 +242,7 @@ chart: setup-dev
 	$(PYTHON) scripts/chart.py
 
 # The earlier program is built in a folder of its own, as the tests' own program is.
-upgrade: EARLIER ?= 4c979520
+upgrade: EARLIER ?= cc6cd31e
 upgrade: OLD := $(abspath $(or $(CARGO_TARGET_DIR),target))/earlier
 upgrade: setup-dev
 	@test -d $(OLD)/source || git worktree add --detach $(OLD)/source $(EARLIER)

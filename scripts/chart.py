@@ -25,7 +25,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 CHART = "server/helm/quorate"
 TOOLS = ROOT / "target/tools/kubernetes"
-RELEASED = "4c979520"
+RELEASED = "cc6cd31e"
 GROUPS = {
     "deployments": "apis/apps",
     "statefulsets": "apis/apps",

@@ -14,7 +14,7 @@ WHEELS=$TARGET/wheels/$PROFILE
 TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 TORCH_VERSION=2.10
-RELEASED=4c979520
+RELEASED=cc6cd31e
 SCRIPTS=("$HERE"/{scripts/chart,server/deb/test_sbom,benches/peers/speed}.py)
 # Without stored bytecode every process compiles its imports again, and on a busy machine Ray gives up waiting for its agent.
 unset PYTHONDONTWRITEBYTECODE

@@ -28,11 +28,12 @@ struct RecordedServices {
     edition: Option<u8>,
 }
 
-const SERVICES: [RecordedServices; 3] = [
+const SERVICES: [RecordedServices; 4] = [
     RecordedServices { name: "1", authorities: 1, edition: None },
     RecordedServices { name: "2", authorities: 2, edition: None },
     // Their sealed trees have edition 6, and their private ones edition 7.
     RecordedServices { name: "2 of 0.6.0", authorities: 2, edition: Some(7) },
+    RecordedServices { name: "2 of 0.7.0", authorities: 2, edition: Some(8) },
 ];
 
 fn locate(name: &str) -> PathBuf {
