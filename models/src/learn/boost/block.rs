@@ -5,6 +5,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use quorate_kernels::column::BinnedColumn;
+use quorate_kernels::lookup::try_add_values;
+use quorate_kernels::nibbles::try_look_up;
+use quorate_kernels::rows::{TREES_PER_PASS, add_narrow_trees, mask_places, pack_rows, pad};
+use quorate_kernels::slopes::{RowSlopes, extend_key};
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::pair;
 use quorate_protocols::wire::{decode_own, encode};
@@ -14,15 +19,13 @@ use serde::{Deserialize, Serialize};
 use super::super::LearnError;
 use super::super::data::{NOT_COUNTED, weigh_once};
 use super::super::roles::{ONE_ROW, weigh};
-use super::descent::{BinnedColumn, Descent};
+use super::descent::Descent;
 use super::histogram::SortedRows;
 use super::joined::JoinedColumns;
-use super::lookup::try_add_values;
-use super::nibbles::try_look_up;
 use super::placed::PlacedBlock;
 use super::plan::{NodeRequest, PlanStep, PlannedCount, RoundPlan, TreeValues};
 use super::sample::SampleRule;
-use super::slopes::{RowSlopes, compute_slopes, extend_key, is_seen};
+use super::slopes::{compute_slopes, is_seen};
 use super::unsorted::{CellPositions, NodeTable};
 use super::{find_bins, missing_place};
 use crate::scratch::{Piece, Scratch};
@@ -32,9 +35,6 @@ use crate::scratch::{Piece, Scratch};
 pub(super) const fn count_row_bits(spec: &BoostSpec) -> u32 {
     if spec.tree_kind().has_noisy_sums() { 0 } else { 21 }
 }
-
-/// Trees that share one pass over the scores.
-const TREES_PER_PASS: usize = 4;
 
 /// Training rows or validation rows, with what they need not compute again in every round.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -85,10 +85,7 @@ struct NodeRows<'a, const W: usize> {
 impl<const W: usize> NodeRows<'_, W> {
     fn sort(self, histograms: usize) -> SortedRows<W> {
         let Self { leaves, places, masks, words } = self;
-        match leaves {
-            BinnedColumn::Narrow(own) => SortedRows::new(own, masks, (places, histograms), words),
-            BinnedColumn::Wide(own) => SortedRows::new(own, masks, (places, histograms), words),
-        }
+        SortedRows::new(leaves, masks, (places, histograms), words)
     }
 
     /// Returns each row's place among so many `nodes`, or after them, if a [`NodeTable`] has room for these.
@@ -394,7 +391,13 @@ impl BinnedBlock {
         let (is_sealed, row_bits) = (spec.is_sealed(), count_row_bits(spec));
         if is_sealed && W == 2 && self.weights.is_empty() {
             let mut words = vec![[0; W]; slopes.len()];
-            pack_rows(words.as_flattened_mut().as_chunks_mut().0, slopes, &self.labels, row_bits);
+            pack_rows(
+                words.as_flattened_mut().as_chunks_mut().0,
+                slopes,
+                &self.labels,
+                NOT_COUNTED,
+                row_bits,
+            );
             return (words, vec![true; slopes.len()]);
         }
         let pack = |[g, h]: [i64; 2], once: i64| {
@@ -455,44 +458,6 @@ fn cross(first: BinnedColumn, others: impl Iterator<Item = BinnedColumn>) -> Bin
     BinnedColumn::Narrow(sides)
 }
 
-/// Gives the rows that a mask leaves out the `spare` place.
-#[pulp::with_simd(mask_places = pulp::Arch::new())]
-#[inline(always)]
-fn mask_with_simd<'a, S: pulp::Simd>(
-    _: S,
-    places: &'a mut [u8],
-    masks: [&'a [bool]; 2],
-    spare: u8,
-) {
-    for (own, (one, other)) in places.iter_mut().zip(masks[0].iter().zip(masks[1])) {
-        *own = select_unpredictable(one & other, *own, spare);
-    }
-}
-
-/// Writes the two words of sealed trees for rows without weights.
-#[pulp::with_simd(pack_rows = pulp::Arch::new())]
-#[inline(always)]
-fn pack_with_simd<'a, S: pulp::Simd>(
-    _: S,
-    words: &'a mut [[i64; 2]],
-    slopes: &'a [RowSlopes],
-    labels: &'a [u32],
-    row_bits: u32,
-) {
-    let once = i64::from(row_bits > 0);
-    for (words, ([g, h], label)) in words.iter_mut().zip(slopes.iter().zip(labels)) {
-        let mask = -i64::from(*label != NOT_COUNTED);
-        *words = [i64::from(*g) & mask, (i64::from(*h) << row_bits | once) & mask];
-    }
-}
-
-/// Returns the values of nodes with room for every byte as an index, which then needs no bounds check.
-fn pad<T: Copy + Default>(values: &[T]) -> [T; 256] {
-    let mut padded = [T::default(); 256];
-    padded[..values.len()].copy_from_slice(values);
-    padded
-}
-
 /// Adds at most [`TREES_PER_PASS`] trees to the scores, given each row's leaf in each tree.
 fn add_values(
     scores: &mut [i64],
@@ -513,19 +478,5 @@ fn add_values(
             }
         }
     }
-    let (groups, rest) = narrow.as_chunks::<TREES_PER_PASS>();
-    groups.iter().for_each(|group| add_group(scores, group));
-    rest.as_chunks::<1>().0.iter().for_each(|tree| add_group(scores, tree));
-}
-
-#[inline(never)]
-fn add_group<const N: usize>(scores: &mut [i64], trees: &[(&Vec<u8>, [i64; 256]); N]) {
-    let leaves: [&[u8]; N] = core::array::from_fn(|at| &trees[at].0[..scores.len()]);
-    for (row, score) in scores.iter_mut().enumerate() {
-        let mut at = 0;
-        while at < N {
-            *score += trees[at].1[usize::from(leaves[at][row])];
-            at += 1;
-        }
-    }
+    add_narrow_trees(scores, &narrow);
 }

@@ -6,6 +6,7 @@ mod sealed;
 use core::mem::take;
 use std::sync::{Arc, OnceLock};
 
+use quorate_kernels::histogram::{SPARE_CELLS, add};
 use quorate_protocols::model::{Boost, BoostTree, ModelState};
 use quorate_protocols::payload::LOSS_BITS;
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout, Splits};
@@ -19,7 +20,6 @@ use super::super::model::ROW_LOSS;
 use super::super::roles::{round_to_rows, weigh};
 use super::block::{BinnedBlock, RequestSums, list_all_cells};
 use super::descent::Descent;
-use super::histogram::{SPARE_CELLS, add};
 use super::placed::{KnownPlaces, PlacedBlock, choose_held_out};
 use super::plan::{BlockProgress, NodeRequest, RoundPlan, list_values};
 use super::sample::SampleRule;

@@ -3,12 +3,11 @@
 
 use core::ops::Range;
 
+use quorate_kernels::column::BinnedColumn;
+use quorate_kernels::histogram::add_in_turn;
+use quorate_kernels::nibbles::{RangeTable, try_sum_ranges};
 use quorate_protocols::sealed::Candidate;
 use quorate_protocols::workload::{ColumnCells, HistogramLayout};
-
-use super::descent::BinnedColumn;
-use super::histogram::add;
-use super::nibbles::{RangeTable, try_sum_ranges};
 
 /// Columns whose ranges of cells have at most 256 combinations.
 #[derive(Default)]
@@ -99,10 +98,7 @@ impl JoinedColumns {
     pub(super) fn spread(&self, histogram: &[[i64; 3]], cells: &mut [[i64; 3]]) {
         let (joined, mut step) = (&histogram[self.locate()], 1);
         for (column, firsts) in self.parts.iter().rev() {
-            for (sums, first) in joined.chunks(step).zip(firsts.iter().cycle()) {
-                let cell = &mut cells[column.start + usize::from(*first)];
-                *cell = sums.iter().copied().fold(*cell, add);
-            }
+            add_in_turn(joined, step, firsts, &mut cells[column.start..]);
             step *= firsts.len();
         }
     }

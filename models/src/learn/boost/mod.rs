@@ -9,8 +9,6 @@ mod foreign;
 mod histogram;
 mod joined;
 mod learner;
-mod lookup;
-mod nibbles;
 mod placed;
 mod plan;
 mod portable;
@@ -23,6 +21,8 @@ mod xgboost;
 use core::hint::select_unpredictable;
 use std::collections::BTreeMap;
 
+use quorate_kernels::column::BinnedColumn;
+use quorate_kernels::lookup::find_bins;
 use quorate_protocols::internal::{Binning, TreeRules};
 use quorate_protocols::model::{Boost, BoostNode, BoostTree, ModelState, SCORE_BITS};
 use quorate_protocols::payload::SLOPE_BITS;
@@ -43,7 +43,7 @@ pub use shapley::contributions;
 pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};
 
 use self::block::{BinnedBlock, list_all_cells};
-use self::descent::{BinnedColumn, Descent};
+use self::descent::Descent;
 use super::LearnError;
 use super::blocks::{BlockSource, count_block_rows};
 use super::data::Dataset;
@@ -83,47 +83,6 @@ fn place(spec: &BoostSpec, u: f64) -> u32 {
         _ => Buckets::place(u.max(-1.0)),
     };
     select_unpredictable(u.is_nan(), missing_place(spec), place)
-}
-
-/// Returns the bin of a place among these cuts, or `bins` for the place `missing`.
-#[inline(always)]
-fn find_bin(cuts: &[u32], place: u32, (missing, bins): (u32, u32)) -> u32 {
-    let bin = u32::try_from(cuts.partition_point(|cut| *cut <= place));
-    select_unpredictable(place == missing, bins, bin.unwrap_or(0))
-}
-
-/// As [`find_bin`], for a column. The search in an array of constant length has no loop.
-fn find_bins(cuts: &[u32], places: &[u32], missing: (u32, u32)) -> Vec<u32> {
-    #[inline(never)]
-    fn search<const N: usize>(
-        cuts: &[u32],
-        places: &[u32],
-        (missing, bins): (u32, u32),
-    ) -> Vec<u32> {
-        let mut padded = [u32::MAX; N];
-        padded[1..=cuts.len()].copy_from_slice(cuts);
-        if let Some(mut found) = lookup::try_search(&padded, places) {
-            for (bin, place) in found.iter_mut().zip(places) {
-                *bin = select_unpredictable(*place == missing, bins, *bin);
-            }
-            return found;
-        }
-        let find = |place: &u32| {
-            let (mut bin, mut step) = (0, N / 2);
-            while step > 0 {
-                bin = select_unpredictable(padded[(bin | step) % N] <= *place, bin | step, bin);
-                step /= 2;
-            }
-            select_unpredictable(*place == missing, bins, u32::try_from(bin).unwrap_or(0))
-        };
-        places.iter().map(find).collect()
-    }
-    match cuts.len() {
-        0..64 => search::<64>(cuts, places, missing),
-        64..256 => search::<256>(cuts, places, missing),
-        256..1024 => search::<1024>(cuts, places, missing),
-        _ => places.iter().map(|place| find_bin(cuts, *place, missing)).collect(),
-    }
 }
 
 /// Returns the [`places`] of each row.

@@ -9,13 +9,13 @@
 
 use chacha20::ChaCha12;
 use chacha20::cipher::{KeyIvInit as _, StreamCipher as _};
+use quorate_kernels::slopes::{RowSlopes, chance};
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::BoostSpec;
 use zeroize::Zeroizing;
 
 use super::super::data::NOT_COUNTED;
-use super::slopes::{RowSlopes, chance};
 
 /// The largest weight of a drawn row.
 const MOST_WEIGHT: u32 = 32;

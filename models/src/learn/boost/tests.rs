@@ -12,6 +12,7 @@ use std::path::Path;
 
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Ring;
+use quorate_kernels::slopes::{chance, extend_key};
 use quorate_protocols::model::{BoostSplit, Progress};
 use quorate_protocols::payload::{OpenedSum, pair};
 use quorate_protocols::policy::Mechanism;
@@ -464,10 +465,10 @@ fn reasons_add_up_to_scores_and_a_training_goes_on() {
 fn chances_that_are_worked_out_together_are_those_of_one() {
     for number in -4000i64..4000 {
         let score = number * (1 << SCORE_BITS) / 50 + number % 7;
-        let (fast, exact) = (slopes::chance(score), positive(score));
+        let (fast, exact) = (chance(score), positive(score));
         assert!((fast - exact).abs() <= 1e-11 * exact, "{score}: {fast} {exact}");
     }
-    assert!(slopes::chance(i64::MIN) >= 0.0 && slopes::chance(i64::MAX) <= 1.0);
+    assert!(chance(i64::MIN) >= 0.0 && chance(i64::MAX) <= 1.0);
 }
 
 /// Of a party that was away, the trees that grew up meanwhile are stored although the next one is half grown.
@@ -502,9 +503,7 @@ fn reference_histograms(spec: &BoostSpec, boost: &Boost, data: &Dataset) -> Vec<
     let spec = &*spec.with_precision_for(&boost.cuts);
     let (binned, outputs) = (BinnedRows::new(spec, boost, data).unwrap(), spec.outputs());
     let key = |(row, label): (&[u16], &u32)| {
-        row.iter().fold(slopes::extend_key(0, *label), |key, value| {
-            slopes::extend_key(key, (*value).into())
-        })
+        row.iter().fold(extend_key(0, *label), |key, value| extend_key(key, (*value).into()))
     };
     let keys: Vec<u64> = binned.rows().zip(&data.labels).map(key).collect();
     let descend = |tree: &BoostTree, row: &[u16], levels: u32| {

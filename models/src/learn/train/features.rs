@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use quorate_kernels::linear;
 use quorate_protocols::internal::count_dropped_product_bits;
 use quorate_protocols::model::{ModelState, Moment, MomentTable, TABLE_BITS};
 use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
@@ -174,27 +175,12 @@ impl DesignRow<'_> {
     /// Weights `w` (F values, then the bias) times this row.
     #[must_use]
     pub fn dot(&self, w: &[f64]) -> f64 {
-        let mut sum = w.last().copied().unwrap_or(0.0);
-        for (feature, x) in self.dense_features.iter().zip(self.dense) {
-            sum += w[*feature] * x;
-        }
-        for feature in self.ones {
-            sum += w[*feature];
-        }
-        sum
+        linear::dot(self.dense_features, self.dense, self.ones, w)
     }
 
     /// Adds `scale` times this row, and `scale` for the bias, to `out`.
     pub fn add_to(&self, scale: f64, out: &mut [f64]) {
-        for (feature, x) in self.dense_features.iter().zip(self.dense) {
-            out[*feature] += scale * x;
-        }
-        for feature in self.ones {
-            out[*feature] += scale;
-        }
-        if let Some(bias) = out.last_mut() {
-            *bias += scale;
-        }
+        linear::add_scaled(self.dense_features, self.dense, self.ones, scale, out);
     }
 }
 

@@ -10,6 +10,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use quorate_crypto::search::private::ROW_BITS;
+use quorate_kernels::column::BinnedColumn;
 use quorate_protocols::model::Boost;
 use quorate_protocols::sealed::{
     CLASS_WEIGHT, FULL_ODDS, PRIVATE_CELLS, PrivateStep, Side, draw_sides, shorten,
@@ -21,7 +22,7 @@ use super::super::super::blocks::BlockSource;
 use super::super::super::customers::{Customers, RowScore};
 use super::super::super::data::weigh_once;
 use super::super::block::BinnedBlock;
-use super::super::descent::{BinnedColumn, Descent};
+use super::super::descent::Descent;
 use super::super::plan::{NodeRequest, list_values};
 use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, count_blocks, to_len};

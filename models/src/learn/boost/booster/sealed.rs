@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use quorate_kernels::column::BinnedColumn;
+use quorate_kernels::slopes::chance;
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::sealed::{
@@ -17,11 +19,9 @@ use super::super::super::held_out::Bins;
 use super::super::super::model::ROW_LOSS;
 use super::super::super::roles::{ONE_ROW, round_to_rows, weigh};
 use super::super::block::{BinnedBlock, count_row_bits};
-use super::super::descent::BinnedColumn;
 use super::super::joined::JoinedColumns;
 use super::super::plan::NodeRequest;
 use super::super::sample::SampleRule;
-use super::super::slopes::chance;
 use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, judge_row, to_len};
 use crate::cores::sum_on_cores;
@@ -30,7 +30,7 @@ use crate::cores::sum_on_cores;
 type Histogram = Vec<[i64; 3]>;
 
 fn combine(a: [i64; 3], b: [i64; 3], sign: i64) -> [i64; 3] {
-    [0, 1, 2].map(|word| a[word] + sign * b[word])
+    [a[0] + sign * b[0], a[1] + sign * b[1], a[2] + sign * b[2]]
 }
 
 /// Returns the body of a round, given the words of [`Booster::sealed`].

@@ -76,7 +76,7 @@ fn check_uploads(spec: &BoostSpec, all: &Dataset) {
             let slopes = |(row, label): (_, &u32)| {
                 let mut score = [boost.base];
                 rows.add(&boost.trees[..number], row, &mut score);
-                let chance = slopes::chance(score[0]);
+                let chance = chance(score[0]);
                 (
                     row,
                     [chance - f64::from(*label), chance * (1.0 - chance)]

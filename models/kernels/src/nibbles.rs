@@ -2,13 +2,13 @@
 
 #![cfg_attr(not(target_arch = "x86_64"), allow(dead_code, unused_variables))]
 
-use super::descent::BinnedColumn;
+use crate::column::BinnedColumn;
 
 /// A byte for every half-byte.
 type NibbleTable = [u8; 16];
 
 /// Maps each range of cells to a multiple of its number. The cells lie in 16 equal buckets.
-pub(super) struct RangeTable {
+pub struct RangeTable {
     /// The bits of a cell that tell where it lies in its bucket.
     low_bits: u32,
     /// The range of each bucket's first cell.
@@ -22,7 +22,7 @@ pub(super) struct RangeTable {
 impl RangeTable {
     /// `firsts` are the first cells of the ranges, ascending from 0, in a column of this `width`. More than 16 ranges need the
     /// `step` 1.
-    pub(super) fn new(firsts: &[u16], width: usize, step: usize) -> Option<Self> {
+    pub fn new(firsts: &[u16], width: usize, step: usize) -> Option<Self> {
         // A comparison of signed bytes allows seven bits.
         let low_bits = Some(width.max(256).next_power_of_two().ilog2() - 4).filter(|n| *n < 8)?;
         let last = u8::MAX >> (8 - low_bits);
@@ -45,10 +45,7 @@ impl RangeTable {
 }
 
 /// Returns the sum of the entries of each of so many rows, unless this processor has no instruction for that.
-pub(super) fn try_sum_ranges(
-    columns: &[(&BinnedColumn, &RangeTable)],
-    rows: usize,
-) -> Option<Vec<u8>> {
+pub fn try_sum_ranges(columns: &[(&BinnedColumn, &RangeTable)], rows: usize) -> Option<Vec<u8>> {
     #[cfg(target_arch = "x86_64")]
     if let Some(token) = archmage::SimdToken::summon() {
         return Some(x86::sum_ranges(token, columns, rows));
@@ -57,7 +54,7 @@ pub(super) fn try_sum_ranges(
 }
 
 /// Returns each cell's entry, unless the `entries` exceed a register or this processor has no such instruction.
-pub(super) fn try_look_up(cells: &[u8], entries: &[u8]) -> Option<Vec<u8>> {
+pub fn try_look_up(cells: &[u8], entries: &[u8]) -> Option<Vec<u8>> {
     let mut table = [0; 16];
     table.get_mut(..entries.len())?.copy_from_slice(entries);
     #[cfg(target_arch = "x86_64")]

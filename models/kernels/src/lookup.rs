@@ -1,7 +1,52 @@
 //! Implements lookups and searches in small tables, for processors that hold these in registers.
 
+use core::hint::select_unpredictable;
+
 #[cfg(target_arch = "x86_64")]
-pub(super) use x86::{try_add_values, try_search};
+pub use x86::try_add_values;
+#[cfg(target_arch = "x86_64")]
+use x86::try_search;
+
+/// Returns the bin of a place among these cuts, or `bins` for the place `missing`.
+#[inline(always)]
+fn find_bin(cuts: &[u32], place: u32, (missing, bins): (u32, u32)) -> u32 {
+    let bin = u32::try_from(cuts.partition_point(|cut| *cut <= place));
+    select_unpredictable(place == missing, bins, bin.unwrap_or(0))
+}
+
+/// Returns the bin of each of the `places`. The search in an array of constant length has no loop.
+pub fn find_bins(cuts: &[u32], places: &[u32], missing: (u32, u32)) -> Vec<u32> {
+    #[inline(never)]
+    fn search<const N: usize>(
+        cuts: &[u32],
+        places: &[u32],
+        (missing, bins): (u32, u32),
+    ) -> Vec<u32> {
+        let mut padded = [u32::MAX; N];
+        padded[1..=cuts.len()].copy_from_slice(cuts);
+        if let Some(mut found) = try_search(&padded, places) {
+            for (bin, place) in found.iter_mut().zip(places) {
+                *bin = select_unpredictable(*place == missing, bins, *bin);
+            }
+            return found;
+        }
+        let find = |place: &u32| {
+            let (mut bin, mut step) = (0, N / 2);
+            while step > 0 {
+                bin = select_unpredictable(padded[(bin | step) % N] <= *place, bin | step, bin);
+                step /= 2;
+            }
+            select_unpredictable(*place == missing, bins, u32::try_from(bin).unwrap_or(0))
+        };
+        places.iter().map(find).collect()
+    }
+    match cuts.len() {
+        0..64 => search::<64>(cuts, places, missing),
+        64..256 => search::<256>(cuts, places, missing),
+        256..1024 => search::<1024>(cuts, places, missing),
+        _ => places.iter().map(|place| find_bin(cuts, *place, missing)).collect(),
+    }
+}
 
 #[cfg(target_arch = "x86_64")]
 mod x86 {
@@ -11,11 +56,7 @@ mod x86 {
     use pulp::cast;
 
     /// Adds the value of each row's node to its score. Returns `false` if the processor's registers cannot hold the `values`.
-    pub(in super::super) fn try_add_values(
-        scores: &mut [i64],
-        nodes: &[u8],
-        values: &[i64],
-    ) -> bool {
+    pub fn try_add_values(scores: &mut [i64], nodes: &[u8], values: &[i64]) -> bool {
         let token = X64V4Token::summon().filter(|_| values.len() <= 32);
         token.map(|token| add_values(token, scores, nodes, values)).is_some()
     }
@@ -43,7 +84,7 @@ mod x86 {
 
     /// Returns the position of the last of the ascending `bounds` that each value reaches, unless this processor has no
     /// instruction for that. The number of bounds is a power of two, and the first is never compared.
-    pub(in super::super) fn try_search(bounds: &[u32], values: &[u32]) -> Option<Vec<u32>> {
+    pub(super) fn try_search(bounds: &[u32], values: &[u32]) -> Option<Vec<u32>> {
         X64V4Token::summon().map(|token| search(token, bounds, values))
     }
 
@@ -88,18 +129,18 @@ mod x86 {
 }
 
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn try_search(_: &[u32], _: &[u32]) -> Option<Vec<u32>> {
+const fn try_search(_: &[u32], _: &[u32]) -> Option<Vec<u32>> {
     None
 }
 
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn try_add_values(_: &mut [i64], _: &[u8], _: &[i64]) -> bool {
+pub const fn try_add_values(_: &mut [i64], _: &[u8], _: &[i64]) -> bool {
     false
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{find_bin, find_bins};
+    use super::{find_bin, find_bins};
 
     #[test]
     fn a_column_gets_the_bins_of_its_single_values() {
