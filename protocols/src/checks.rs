@@ -1,6 +1,6 @@
 //! The named checks. With the feature `mutants` a test can switch one off and must then see its
-//! suite fail: a check whose loss nobody notices is not tested. `make mutant CHECK=Floor` runs the
-//! suites with one check off, by the variable `QUORATE_MUTANT`.
+//! suite fail: a check whose loss nobody notices is not tested. `QUORATE_MUTANT=Floor` switches
+//! one check off in the test programs.
 //!
 //! The mutants weaken these numbered checks of the specifications in `docs/spec`:
 //!
@@ -273,25 +273,27 @@ impl LaterCheck {
     }
 }
 
-/// Number of the check that is off: 0 for none, [`UNSET`] before the first use.
+/// Number of the check that is off, or 0.
 #[cfg(feature = "mutants")]
-static DISABLED: core::sync::atomic::AtomicU8 = core::sync::atomic::AtomicU8::new(UNSET);
-#[cfg(feature = "mutants")]
-const UNSET: u8 = u8::MAX;
+static DISABLED: core::sync::atomic::AtomicU8 = core::sync::atomic::AtomicU8::new(0);
 
-/// The check named by `QUORATE_MUTANT`, as in [`Check`]'s `Debug`.
 #[cfg(feature = "mutants")]
-fn from_environment() -> u8 {
-    let Ok(name) = std::env::var("QUORATE_MUTANT") else {
-        return 0;
-    };
-    let released = Check::ALL.map(|check| (format!("{check:?}"), check as u8));
-    let later = LaterCheck::ALL.map(|check| (format!("{check:?}"), check as u8));
-    match released.iter().chain(&later).find(|(own, _)| own.eq_ignore_ascii_case(&name)) {
-        Some((_, number)) => *number,
-        None => {
-            panic!("QUORATE_MUTANT={name} is none of {:?} and {:?}", Check::ALL, LaterCheck::ALL)
-        }
+pub(crate) mod internal {
+    use super::{Check, DISABLED, LaterCheck};
+
+    /// Switches off the check with this name, as in [`Check`]'s `Debug`.
+    ///
+    /// # Panics
+    /// When no check has the name.
+    pub fn disable_check(name: &str) {
+        let released = Check::ALL.map(|check| (format!("{check:?}"), check as u8));
+        let later = LaterCheck::ALL.map(|check| (format!("{check:?}"), check as u8));
+        let found =
+            released.iter().chain(&later).find(|(known, _)| known.eq_ignore_ascii_case(name));
+        let Some((_, number)) = found else {
+            panic!("{name} is none of {:?} and {:?}", Check::ALL, LaterCheck::ALL)
+        };
+        DISABLED.store(*number, core::sync::atomic::Ordering::SeqCst);
     }
 }
 
@@ -316,11 +318,7 @@ pub fn holds(check: Check, condition: bool) -> bool {
 
 #[cfg(feature = "mutants")]
 fn is_off(number: u8) -> bool {
-    use core::sync::atomic::Ordering::SeqCst;
-    if DISABLED.load(SeqCst) == UNSET {
-        DISABLED.store(from_environment(), SeqCst);
-    }
-    DISABLED.load(SeqCst) == number
+    DISABLED.load(core::sync::atomic::Ordering::SeqCst) == number
 }
 
 #[cfg(not(feature = "mutants"))]

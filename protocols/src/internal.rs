@@ -4,13 +4,19 @@ use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+#[cfg(feature = "mutants")]
+pub use crate::checks::internal::disable_check;
 pub use crate::legacy::budget_limit::BudgetLimit;
 pub use crate::legacy::kept_forest::{ForestId, PaymentsKind};
 pub use crate::legacy::note::NoteFields;
 pub use crate::legacy::phase::JobPhase;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
 pub use crate::pv4fad::ledger::ForestLedger;
-pub use crate::test_seed::find_test_seed;
+#[cfg(feature = "testkit")]
+pub use crate::test_switches::allow_weak_parameters;
+#[cfg(feature = "seeded-noise")]
+pub use crate::test_switches::seed_noise_from;
+pub use crate::test_switches::{are_weak_parameters_allowed, find_test_seed};
 pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,

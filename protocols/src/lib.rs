@@ -31,7 +31,7 @@ pub mod round;
 pub mod sealed;
 pub mod security_properties;
 pub mod stored;
-mod test_seed;
+mod test_switches;
 pub mod text;
 pub mod threshold;
 pub mod tlog;

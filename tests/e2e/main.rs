@@ -31,6 +31,8 @@ mod robust;
 mod sight;
 mod slow_parties;
 mod stats;
+#[path = "../switches.rs"]
+mod switches;
 mod threshold;
 mod threshold_lies;
 mod threshold_noise;

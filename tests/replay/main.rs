@@ -11,6 +11,8 @@ mod payments;
 mod restores;
 mod sealed;
 mod sums;
+#[path = "../switches.rs"]
+mod switches;
 mod vertical;
 
 use std::process::Command;

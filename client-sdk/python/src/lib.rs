@@ -11,6 +11,9 @@ mod scoring;
 mod service;
 mod shards;
 mod specs;
+#[cfg(feature = "test-switches")]
+#[path = "../../../tests/switches.rs"]
+mod switches;
 mod waiting;
 
 /// Runs the program `quorate` for `launcher.c`, and exits. It must not call Python, which that process has not loaded.
@@ -54,4 +57,11 @@ mod _core {
     };
     #[pymodule_export]
     use super::waiting::stop_threads;
+
+    #[cfg(feature = "test-switches")]
+    #[pymodule_init]
+    fn obey_test_switches(_module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
+        super::switches::obey();
+        Ok(())
+    }
 }

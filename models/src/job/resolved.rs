@@ -5,6 +5,7 @@ use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::schemes;
 use quorate_crypto::sum::{Family, PadSuite, Ring, SchemeInfo};
 use quorate_protocols::internal::TreeKind;
+use quorate_protocols::internal::are_weak_parameters_allowed;
 use quorate_protocols::job::{
     AuthorityKey, Deadlines, MANIFEST_VERSION, Manifest, Privacy, ThresholdSpec,
 };
@@ -216,7 +217,7 @@ fn list_served_schemes(is_wanted: impl Fn(&SchemeInfo) -> bool) -> String {
 
 fn find_scheme(name: &str) -> Result<&'static SchemeInfo, Rejection> {
     let is_allowed = |info: &&SchemeInfo| {
-        info.served || (cfg!(feature = "testkit") && info.family == Family::Threshold)
+        info.served || (are_weak_parameters_allowed() && info.family == Family::Threshold)
     };
     schemes::by_name(name).map(|scheme| scheme.info()).filter(is_allowed).ok_or_else(|| {
         reject(format!(

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::job::{Manifest, RosterEntry};
 use crate::rejection::{Code, Culprit, Rejection};
-use crate::test_seed::find_test_seed;
+use crate::test_switches::find_test_seed;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, decode, encode};
 use crate::workload::VerticalSpec;

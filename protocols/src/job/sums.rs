@@ -11,6 +11,7 @@ use crate::payload::PayloadSpec;
 use crate::policy::noise::word_room;
 use crate::rejection::{Code, Rejection};
 use crate::round::STEP_SUBMIT;
+use crate::test_switches::are_weak_parameters_allowed;
 use crate::wire::submission::BLIND_BYTES;
 
 impl Manifest {
@@ -20,7 +21,7 @@ impl Manifest {
     /// [`Code::BadManifest`] when the scheme is unknown or never served.
     pub fn sum_scheme(&self) -> Result<&'static dyn SumScheme, Rejection> {
         schemes::by_id(self.scheme)
-            .filter(|scheme| scheme.info().served || cfg!(feature = "testkit"))
+            .filter(|scheme| scheme.info().served || are_weak_parameters_allowed())
             .ok_or_else(|| Rejection::new(Code::BadManifest, "unknown scheme"))
     }
 
@@ -68,7 +69,7 @@ impl Manifest {
     /// [`Code::BadManifest`] when the scheme is unknown or never served.
     pub fn threshold_scheme(&self) -> Result<&'static dyn ThresholdScheme, Rejection> {
         schemes::threshold_by_id(self.scheme)
-            .filter(|scheme| scheme.info().served || cfg!(feature = "testkit"))
+            .filter(|scheme| scheme.info().served || are_weak_parameters_allowed())
             .ok_or_else(|| Rejection::new(Code::BadManifest, "no threshold scheme"))
     }
 
@@ -78,7 +79,7 @@ impl Manifest {
     /// [`Code::BadManifest`] when the scheme is unknown, never served, or needs none.
     pub fn key_making(&self) -> Result<&'static dyn KeyMaking, Rejection> {
         schemes::keys_by_id(self.scheme)
-            .filter(|keys| keys.scheme().served || cfg!(feature = "testkit"))
+            .filter(|keys| keys.scheme().served || are_weak_parameters_allowed())
             .ok_or_else(|| {
                 Rejection::new(Code::BadManifest, "the parties generate no keys in this scheme")
             })

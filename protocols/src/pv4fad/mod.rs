@@ -73,6 +73,7 @@ use crate::policy::{Charge, Mechanism, NoiseSpec, Unit};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
 use crate::security_properties::{Guarantee, SecurityProperties};
+use crate::test_switches::are_weak_parameters_allowed;
 use crate::wire::{Body, Name, Signed, Verified, encode};
 use crate::workload::Workload;
 pub use crate::workload::{
@@ -441,7 +442,7 @@ impl PaymentsParams {
         if self.row_bytes().saturating_mul(PART_ROWS.into()) > MAX_LETTER_BYTES as u64 {
             return bad("a part's evidence would pass 4 MiB: fewer trees or class bits");
         }
-        let few = cfg!(any(test, feature = "testkit")) && (1..PART_ROWS).contains(&self.part_rows);
+        let few = are_weak_parameters_allowed() && (1..PART_ROWS).contains(&self.part_rows);
         if self.part_rows != PART_ROWS && !few {
             return bad("join lists are padded to 1,024 rows");
         }

@@ -29,7 +29,7 @@ fn expand(mut line: Vec<OsString>) -> anyhow::Result<Vec<OsString>> {
     Ok(line)
 }
 
-fn main() -> ExitCode {
+pub(crate) fn main() -> ExitCode {
     let cli: Cli = process::parse(expand, || help::lay_out(Cli::command(), "quorate authority"));
     let command = async move {
         cli.global.apply(true)?;

@@ -1,4 +1,4 @@
-//! The console as people use it, in Chromium, which `make test` installs.
+//! The console as people use it, in Chromium, which `make test-rest` installs.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};

@@ -3,10 +3,10 @@
 use quorate_tests::testbed::Testbed;
 use serde_json::{Value, json};
 
-use super::PROGRAM;
 use super::invented_rows::{SHORT, TRAIN, change_setting, check_new, train};
 use super::sealed_models::{BANKS, SAFE_SETTING, assert_says, create, run_loudly, start};
 use super::tables::run_script;
+use super::test_program;
 
 const DECIDE: &str = "party decide --store bank-0";
 
@@ -87,7 +87,7 @@ fn a_bank_that_cannot_prove_its_store_current_returns_with_a_closed_budget() {
 
 #[test]
 fn a_trial_shows_what_hiding_whole_customers_costs() {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     for (bank, name) in BANKS.into_iter().enumerate() {
         let row = |row: usize| {
             let amount = (row * 37 + bank * 11) % 1000;

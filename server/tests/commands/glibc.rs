@@ -4,7 +4,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use super::{PROGRAM, text};
+use super::text;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
 
 #[test]
 fn the_programs_need_no_symbol_that_red_hat_9_lacks() {

@@ -6,7 +6,7 @@ use super::*;
 
 #[test]
 fn one_command_writes_a_private_file_for_each_recipient() {
-    let mut testbed = Testbed::new(PROGRAM);
+    let mut testbed = Testbed::new(test_program());
     testbed.authority("auth-1").serve();
     let invite = "invite --aggregator north south --store auth-1";
     assert!(testbed.fail(invite).contains("add --out DIR"));

@@ -3,9 +3,11 @@
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::sync::LazyLock;
 
 use quorate_tests::testbed::{
-    ChildProcess, NOISE_SEED, PATIENCE, Testbed, fetch, isolated_command, text, wait_until,
+    ChildProcess, NOISE_SEED, PATIENCE, Testbed, fetch, isolated_command, link_test_program, text,
+    wait_until,
 };
 use serde_json::Value;
 
@@ -47,7 +49,9 @@ mod services;
 mod small_commands;
 mod statuses;
 mod stores;
+mod switches;
 mod tables;
+#[cfg(feature = "otlp")]
 mod traces;
 mod train;
 mod two_commands;
@@ -58,10 +62,15 @@ mod verify;
 mod vertical;
 mod weights;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+/// Returns the path of the `quorate` that obeys the test switches.
+fn test_program() -> &'static str {
+    static PATH: LazyLock<String> =
+        LazyLock::new(|| link_test_program(env!("CARGO_BIN_EXE_quorate-test")));
+    &PATH
+}
 
 fn quorate() -> Command {
-    isolated_command(PROGRAM)
+    isolated_command(test_program())
 }
 
 /// A testbed with the authority `auth-1` and the aggregator `agg`.
@@ -96,7 +105,7 @@ impl ProcessDeployment {
 
     /// With further arguments of the authority and the aggregator.
     fn start_as(authority: &[&str], aggregator: &[&str]) -> Self {
-        let mut testbed = Testbed::new(PROGRAM);
+        let mut testbed = Testbed::new(test_program());
         let authority = testbed.authority("auth-1").args(authority).serve();
         let aggregator = testbed.aggregator("agg", &[&authority]).args(aggregator).serve();
         testbed.aggregator_url = Some(aggregator.clone());

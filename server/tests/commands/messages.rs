@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn an_error_is_one_json_object_if_the_parent_asks() {
-    let testbed = Testbed::new(PROGRAM);
+    let testbed = Testbed::new(test_program());
     for (arguments, status) in [("card lost.json", 1), ("card --no-such-flag", 2)] {
         let run = |flag| testbed.command(&format!("{flag}{arguments}")).output().unwrap();
         let (plain, typed) = (run(""), run("--json-messages "));

@@ -2,7 +2,7 @@
 
 use quorate_tests::testbed::{Testbed, find_free_port, isolated_command, text, wait_until};
 
-use super::{PROGRAM, ProcessDeployment, fetch};
+use super::{ProcessDeployment, fetch, test_program};
 
 #[test]
 fn a_service_warns_about_an_ambiguous_retention_period() {
@@ -13,7 +13,7 @@ fn a_service_warns_about_an_ambiguous_retention_period() {
 
 #[test]
 fn an_authority_warns_about_the_name_of_the_aggregators_log() {
-    let mut world = Testbed::new(PROGRAM);
+    let mut world = Testbed::new(test_program());
     for (name, is_warned) in [("aggregator", true), ("auth-1", false)] {
         let url = world.serve(name, &format!("authority --name {name} --store {name}"));
         // The service answers only after it has checked its name.
@@ -54,11 +54,11 @@ fn a_backup_of_another_key_is_rejected() {
 
 #[test]
 fn doctor_reports_a_store_that_accepts_no_writes() {
-    let mut world = Testbed::new(PROGRAM);
+    let mut world = Testbed::new(test_program());
     // A limit on file sizes stands in for a full disk. Its signal must not end the service, and the pipe exempts the log.
     let script = r#"trap '' XFSZ; echo $$ >pid; exec "$0" "$@" > >(cat) 2>&1"#;
     let mut command = isolated_command("bash");
-    command.args(["-c", script, PROGRAM, "authority", "--name", "a", "--store", "a"]);
+    command.args(["-c", script, test_program(), "authority", "--name", "a", "--store", "a"]);
     command.current_dir(world.folder());
     world.serve_command("a", &mut command);
     world.run("doctor --store a");
@@ -162,7 +162,7 @@ mod external {
     #[test]
     fn metrics_and_doctor_report_a_database_that_is_down() {
         let (postgres, bucket, mut world) =
-            (Postgres::start(), Bucket::start(), Testbed::new(PROGRAM));
+            (Postgres::start(), Bucket::start(), Testbed::new(test_program()));
         let authority = world.serve("a", "authority --name a --store a");
         let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
         command.args(["--database", &postgres.database(), "--vectors", &bucket.url()]);
@@ -184,7 +184,7 @@ mod external {
 
     #[test]
     fn the_renewal_that_doctor_prints_keeps_tokens_valid() {
-        let mut world = Testbed::new(PROGRAM);
+        let mut world = Testbed::new(test_program());
         let shell = |world: &Testbed, line: &str| {
             let done = isolated_command("sh")
                 .args(["-c", line])

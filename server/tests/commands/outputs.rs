@@ -5,7 +5,7 @@ use clap::{Arg, Command, ValueHint};
 use quorate_server::commands::internal::describe;
 use quorate_tests::testbed::{Testbed, text};
 
-use super::PROGRAM;
+use super::test_program;
 
 const INPUT: &str = "input";
 const CONTENT: &str = "a,b\n1,2\n";
@@ -58,7 +58,7 @@ fn complete(words: &[String], command: &Command, given: [&Arg; 2]) -> Option<Vec
 
 #[test]
 fn no_output_of_any_command_replaces_any_of_its_inputs() {
-    let (world, mut program, mut pairs) = (Testbed::new(PROGRAM), describe(), 0);
+    let (world, mut program, mut pairs) = (Testbed::new(test_program()), describe(), 0);
     program.build();
     let file = world.write(INPUT, CONTENT);
     for (words, command) in list_commands(&program, &[]) {
@@ -88,7 +88,7 @@ fn no_output_of_any_command_replaces_any_of_its_inputs() {
 
 #[test]
 fn links_folders_and_endings_are_seen_through() {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     let table = world.write("t.csv", CONTENT);
     std::fs::hard_link(&table, world.path("hard.csv")).unwrap();
     std::os::unix::fs::symlink(&table, world.path("soft.csv")).unwrap();
@@ -113,7 +113,7 @@ fn links_folders_and_endings_are_seen_through() {
 
 #[test]
 fn a_written_table_has_no_formula_and_reads_as_before() {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     let row = |row: usize| format!("{},{},{}\n", ["=1+1", "+A1", "@x"][row % 3], row % 7, row % 2);
     world.write("t.csv", &format!("=kind,-B2,y\n{}", String::from_iter((0..300).map(row))));
     world.run("data canaries t.csv --target y --count 20 --out train.csv --audit audit.csv");

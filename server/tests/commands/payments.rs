@@ -4,9 +4,9 @@ use quorate_client::store::{Batch, Store};
 use quorate_tests::testbed::{Testbed, reserve_ports, text, wait_for_unlock, wait_until};
 use serde_json::Value;
 
-use super::PROGRAM;
 use super::released::{fixture, tar};
 use super::sealed_models::{assert_says, create, run_loudly};
+use super::test_program;
 use super::two_commands::{list_cells, read, serve};
 
 const BANKS: [&str; 3] = ["bank0", "bank1", "bank2"];
@@ -30,7 +30,7 @@ fn list_new(pairs: &[[usize; 2]]) -> String {
 /// Writes 60 accounts, of which those that end in 7 are suspended, and 3 has a second holder. A payment is
 /// anomalous if it goes to a suspended account or a wrong name.
 fn write_tables() -> Testbed {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     for (number, bank) in BANKS.iter().enumerate() {
         let line = |n| format!("A{n},Firm {n},Street,{}\n", if n % 10 == 7 { 6 } else { 0 });
         let partner = if number == 0 { "A3,Partner,Street,0\n" } else { "" };

@@ -4,9 +4,9 @@
 use quorate_tests::testbed::Testbed;
 use serde_json::{Value, json};
 
-use super::PROGRAM;
 use super::invented_rows::train;
 use super::sealed_models::{BANKS, assert_says, create, run_loudly, start};
+use super::test_program;
 
 const TRAIN: &str = "--train s.toml --parties 3 --rounds 3 --depth 2";
 const FEW_CASES: &str = "rows of the rarer class, but epsilon";
@@ -104,7 +104,7 @@ fn the_creator_is_told_why_trees_with_noise_are_not_private() {
 
 #[test]
 fn train_shows_what_the_noise_costs() {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     let row = |row: usize| format!("{},{}\n", row * 37 % 1000, u8::from(row * 37 % 1000 > 700));
     world.write("t.csv", &format!("amount,fraud\n{}", String::from_iter((0..6000).map(row))));
     let said = run_loudly(&world, "train t.csv --target fraud --epsilon 4 --rounds 2 --depth 2");

@@ -16,7 +16,7 @@ fn block(page: &'static str, language: &str) -> &'static str {
 
 #[test]
 fn two_commands_turn_three_tables_into_scores() {
-    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let program = Path::new(crate::test_program());
     let path = std::env::var("PATH").unwrap_or_default();
     let folder = tempfile::tempdir().unwrap();
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
@@ -57,7 +57,7 @@ fn two_commands_turn_three_tables_into_scores() {
 #[test]
 fn a_real_job_sums_what_three_banks_know() {
     let _ports = reserve_ports("vectors");
-    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let program = Path::new(crate::test_program());
     let path = std::env::var("PATH").unwrap_or_default();
     let done = isolated_command("timeout")
         .args(["--kill-after=5", "120", "sh", "-c", block(VECTORS, "sh")])

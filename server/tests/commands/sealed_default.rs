@@ -8,7 +8,7 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use quorate_runtime::service::Service;
 use serde_json::{Value, json};
 
-use super::{ChildProcess, PROGRAM, ProcessDeployment, Testbed, fetch, text};
+use super::{ChildProcess, ProcessDeployment, Testbed, fetch, test_program, text};
 
 const EXACT_NOTE: &str = "note: this job trains exact trees, whose sums let the aggregator";
 const SERVICES_REMEDY: &str = "use an aggregator with at least two authorities";
@@ -17,7 +17,7 @@ const SCHEMA: &str = "target = \"fraud\"\nclasses = [\"no\", \"yes\"]\n\
 
 /// Starts two authorities, and returns the address of the second. `front` returns the address at which the aggregator reaches it.
 fn start(front: impl FnOnce(&str) -> String) -> (ProcessDeployment, String) {
-    let mut testbed = Testbed::new(PROGRAM);
+    let mut testbed = Testbed::new(test_program());
     let authority = testbed.authority("auth-1").serve();
     let second = testbed.authority("auth-2").serve();
     let aggregator = testbed.aggregator("agg", &[&authority, &front(&second)]).serve();

@@ -3,7 +3,7 @@
 use quorate_tests::testbed::{Testbed, text, wait_until};
 use serde_json::Value;
 
-use super::PROGRAM;
+use super::test_program;
 
 pub(super) const BANKS: [&str; 3] = ["bank-0", "bank-1", "bank-2"];
 pub(super) const SAFE_SETTING: &str = "\nsealed-until-decided = true\n";
@@ -12,7 +12,7 @@ const EXACT_WARNING: &str = "these trees are not sealed";
 
 /// Starts two authorities and an aggregator. Writes each bank's table, and its settings as `quorate init` prints them.
 pub(super) fn start() -> Testbed {
-    let mut world = Testbed::new(PROGRAM);
+    let mut world = Testbed::new(test_program());
     let [first, second] = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     world.aggregator_url = Some(world.aggregator("agg", &[&first, &second]).serve());
     for (bank, name) in BANKS.into_iter().enumerate() {

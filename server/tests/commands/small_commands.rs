@@ -3,7 +3,7 @@
 use quorate_tests::testbed::{Testbed, find_free_port};
 use serde_json::{Value, json};
 
-use super::{PROGRAM, ProcessDeployment};
+use super::{ProcessDeployment, test_program};
 
 fn run_json(testbed: &Testbed, arguments: &str) -> Value {
     serde_json::from_str(&testbed.run(&format!("{arguments} --json"))).unwrap()
@@ -11,7 +11,7 @@ fn run_json(testbed: &Testbed, arguments: &str) -> Value {
 
 #[test]
 fn dp_finds_the_sigma_of_the_epsilon_that_it_computed() {
-    let testbed = Testbed::new(PROGRAM);
+    let testbed = Testbed::new(test_program());
     let terms = "--rounds 16 --delta 1e-6";
     let epsilons = run_json(&testbed, &format!("dp epsilon --sigma 4 {terms}"));
     for (method, expected) in [("exact", 4.886_554), ("zcdp", 5.221_534)] {
@@ -27,7 +27,7 @@ fn dp_finds_the_sigma_of_the_epsilon_that_it_computed() {
 
 #[test]
 fn generators_and_benches_work_at_the_size_that_they_are_given() {
-    let testbed = Testbed::new(PROGRAM);
+    let testbed = Testbed::new(test_program());
     let rows: Vec<String> = (0..100).map(|row| format!("{row},{}\n", row % 2)).collect();
     testbed.write("rows.csv", &format!("x,y\n{}", rows.concat()));
     let count_lines =

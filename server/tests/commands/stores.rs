@@ -40,7 +40,7 @@ fn a_job_continues_after_its_authority_gets_a_new_store_key() {
     let fresh =
         format!("{rekey} --store-key old --new-key-command cat</proc/sys/kernel/random/uuid");
     assert!(world.fail(&fresh).contains("a different key"));
-    let mut without_shell = super::isolated_command(super::PROGRAM);
+    let mut without_shell = super::isolated_command(super::test_program());
     without_shell.current_dir(world.folder()).env("PATH", "/nowhere").args(rekey.split(' '));
     let commands = ["--key-command", "/bin/cat old", "--new-key-command", "/bin/cat new"];
     assert!(without_shell.args(commands).status().unwrap().success());
@@ -147,11 +147,8 @@ mod external {
             let unit =
                 std::fs::read_to_string(from.join(format!("quorate-backup@.{kind}"))).unwrap();
             let instance = dir.path().join(format!("quorate-backup@main.{kind}"));
-            std::fs::write(
-                &instance,
-                unit.replace("/usr/bin/quorate", env!("CARGO_BIN_EXE_quorate")),
-            )
-            .unwrap();
+            std::fs::write(&instance, unit.replace("/usr/bin/quorate", crate::test_program()))
+                .unwrap();
             verify.arg(instance);
         }
         let Ok(done) = verify.output() else {

@@ -25,7 +25,7 @@ fn extract_script(page: &str) -> String {
 
 /// Runs a script that must succeed, and returns its standard output and standard error.
 pub(super) fn run_script(script: &str, folder: &Path) -> (String, String) {
-    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let program = Path::new(crate::test_program());
     let path = std::env::var("PATH").unwrap_or_default();
     let done = isolated_command("timeout")
         .args(["--kill-after=5", "600", "sh", "-e", "-c", script])

@@ -14,7 +14,7 @@ struct TrainingFolder(Testbed);
 
 impl TrainingFolder {
     fn new() -> Self {
-        let testbed = Testbed::new(PROGRAM);
+        let testbed = Testbed::new(test_program());
         std::fs::create_dir(testbed.path("tmp")).unwrap();
         let folder = Self(testbed);
         for (bank, name) in ["a", "b", "c"].into_iter().enumerate() {

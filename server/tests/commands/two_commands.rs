@@ -6,14 +6,14 @@ use std::path::Path;
 use quorate_tests::testbed::{Testbed, text, wait_for_unlock};
 use serde_json::Value;
 
-use super::PROGRAM;
 use super::sealed_models::{assert_says, create, run_loudly};
+use super::test_program;
 
 const FIRMS: [&str; 3] = ["lender", "bureau", "network"];
 const LATER: &str = "network-june.csv lender-june.csv bureau-june.csv";
 
 fn copy_examples() -> Testbed {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     for entry in Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples").read_dir().unwrap()
     {
         let entry = entry.unwrap();
@@ -243,7 +243,7 @@ fn following_the_advice_of_an_error_once_gives_a_job() {
 
 #[test]
 fn a_scheme_in_python_is_a_row_of_the_matrix() {
-    let world = Testbed::new(PROGRAM);
+    let world = Testbed::new(test_program());
     let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/own_scheme.py");
     let sizes = "--schemes shake-pad --parties 2 --dims 10 --bits 16";
     let matrix = world.run(&format!("bench matrix --also {program} {sizes} --json"));

@@ -10,7 +10,7 @@ use quorate_client::store::{DATABASE, Store};
 use quorate_tests::testbed::wait_for_unlock;
 use serde_json::Value;
 
-use super::{PROGRAM, ProcessDeployment, isolated_command, text};
+use super::{ProcessDeployment, isolated_command, test_program, text};
 
 const MANUAL: &str = include_str!("../../../docs/verify.md");
 const NOISE: &str = "rounds = 2\nmax_abs = 1000\n[privacy]\ndata_set = \"accounts\"\nepsilon = 3.0\ndelta = 1e-6\n\
@@ -22,7 +22,7 @@ fn list_blocks(language: &str) -> Vec<&'static str> {
 }
 
 fn run_shell(world: &ProcessDeployment, script: &str) -> String {
-    let folder = Path::new(PROGRAM).parent().unwrap().display();
+    let folder = Path::new(test_program()).parent().unwrap().display();
     let path = format!("{folder}:{}", std::env::var("PATH").unwrap_or_default());
     let mut shell = isolated_command("sh");
     let done = shell
@@ -100,7 +100,7 @@ fn the_manual_answers_an_auditors_four_questions() {
     assert_eq!(report["verdict"], "damaged");
     assert!(report["findings"][0]["detail"].as_str().unwrap().contains("logs/auth-1/events"));
     // No fault of the output changes the verdict.
-    let mut command = isolated_command(PROGRAM);
+    let mut command = isolated_command(test_program());
     command
         .args("verify logs --policy policy.txt --page no/page".split(' '))
         .current_dir(world.folder());

@@ -10,7 +10,7 @@ mod service;
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{Read as _, Write as _};
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -22,8 +22,20 @@ pub use service::ServiceBuilder;
 /// Far longer than any step takes, so that only a hang reaches it.
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
-/// Fixes the noise of a program with the feature `seeded-noise`.
+/// Fixes the noise of a test program.
 pub const NOISE_SEED: &str = "QUORATE_NOISE_SEED";
+
+/// Gives `quorate-test` the names of the installed programs, in a folder beside it. Returns the path of that `quorate`.
+pub fn link_test_program(built: &str) -> String {
+    let folder = Path::new(built).with_file_name("test-programs");
+    std::fs::create_dir_all(&folder).unwrap();
+    for name in ["quorate", "quorate-authority"] {
+        if let Err(error) = std::os::unix::fs::symlink("../quorate-test", folder.join(name)) {
+            assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{}: {error}", folder.display());
+        }
+    }
+    folder.join("quorate").display().to_string()
+}
 
 /// Waits until `is_done` returns true.
 pub fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {

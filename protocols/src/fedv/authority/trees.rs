@@ -25,7 +25,7 @@ use crate::json::Hex32;
 use crate::machine::{AuditEvent, Context, Output};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
-use crate::test_seed::find_test_seed;
+use crate::test_switches::find_test_seed;
 use crate::wire::message::Message;
 use crate::wire::{Name, Signed};
 use crate::workload::LabelPrivacy;

@@ -30,7 +30,7 @@ use crate::checks::{Check, holds};
 use crate::job::AcceptanceMinimums;
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
 use crate::rejection::{Code, Culprit, Rejection};
-use crate::test_seed::find_test_seed;
+use crate::test_switches::find_test_seed;
 use crate::wire::{Name, Signed, Verified, decode, encode};
 
 /// An output of this machine.

@@ -21,7 +21,7 @@ use crate::job::Manifest;
 use crate::model::ModelState;
 use crate::payload::OpenedSum;
 use crate::rejection::{Code, Rejection};
-use crate::test_seed::find_test_seed;
+use crate::test_switches::find_test_seed;
 
 pub(super) type NoiseSeed = Secret<[u8; 32]>;
 

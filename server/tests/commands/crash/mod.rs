@@ -142,7 +142,7 @@ struct Crash {
 
 impl Crash {
     async fn start(kind: CrashJobKind, folder: &Path, seed: u64) -> anyhow::Result<Self> {
-        let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+        let program = Path::new(crate::test_program());
         let prepared = LearningSource::read(kind.data(), None, &[])?.prepare(0, BANKS, folder)?;
         let address = (kind == CrashJobKind::Threshold).then(Fleet::reserve).transpose()?;
         let authorities =

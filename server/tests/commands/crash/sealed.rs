@@ -13,7 +13,7 @@ use quorate_client::table::Table;
 use quorate_protocols::workload::Workload;
 use quorate_tests::testbed::{PATIENCE, Testbed, wait_until};
 
-use crate::PROGRAM;
+use crate::test_program;
 
 /// The kinds of requests, with the numbers of their encoding.
 const KINDS: [(&str, u8); 5] = [("Begin", 5), ("Deal", 6), ("Step", 2), ("Check", 7), ("Open", 3)];
@@ -137,7 +137,7 @@ fn finish_training(world: &mut Testbed) -> ModelFile {
 
 #[test]
 fn early_stopping_compares_losses_with_noise() {
-    let mut world = Testbed::with_secret_noise(PROGRAM);
+    let mut world = Testbed::with_secret_noise(test_program());
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     let urls = authorities.each_ref().map(String::as_str);
     world.aggregator_url = Some(world.aggregator("agg", &urls).serve());
@@ -181,7 +181,7 @@ enum Victims {
 }
 
 fn train_through_crashes(flags: &str, count: usize, victims: Victims) {
-    let mut world = Testbed::with_secret_noise(PROGRAM);
+    let mut world = Testbed::with_secret_noise(test_program());
     let (test, sightings) = channel();
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     let proxies = authorities.each_ref().map(|url| watch(url, test.clone()));

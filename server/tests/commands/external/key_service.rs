@@ -4,7 +4,7 @@ use std::process::Command;
 
 use quorate_tests::testbed::isolated_command;
 
-use super::super::{PROGRAM, ProcessDeployment};
+use super::super::{ProcessDeployment, test_program};
 use super::{ChildProcess, text};
 
 const MODULE: &str = "/usr/lib/softhsm/libsofthsm2.so";
@@ -26,7 +26,8 @@ fn an_authority_starts_only_with_the_key_that_its_hsm_decrypts() {
     // `quorate` stands for the program, with further flags, and with this search path for `sh`.
     let flags = format!("--listen {}", world.authority.trim_start_matches("http://"));
     let shell = |script: &str, pin: &str, path: &str| -> Command {
-        let program = format!("quorate() {{ PATH={path} exec '{PROGRAM}' \"$@\" {flags}; }}");
+        let quorate = test_program();
+        let program = format!("quorate() {{ PATH={path} exec '{quorate}' \"$@\" {flags}; }}");
         let mut command = isolated_command("bash");
         command.args(["-euo", "pipefail", "-c", &format!("{program}\n{script}")]);
         command.env("SOFTHSM2_CONF", &config).envs([("MODULE", MODULE), ("PIN", pin)]);

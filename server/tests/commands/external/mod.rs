@@ -1,6 +1,5 @@
 //! Tests Quorate with the programs around it: Prometheus, balancers, databases, buckets, poolers, an HSM and OpenSSL.
 
-use std::fs;
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -12,9 +11,12 @@ use super::{ChildProcess, quorate, text};
 mod alerts;
 mod balancers;
 mod certificates;
+#[cfg(feature = "shared")]
 mod databases;
 mod key_service;
+#[cfg(feature = "shared")]
 mod sql;
+#[cfg(feature = "shared")]
 mod storage;
 
 /// Starts a program, and waits until it accepts connections on `port`.
@@ -36,9 +38,10 @@ fn run(dir: &Path, arguments: &str) -> Result<String, String> {
 }
 
 /// Runs statements in PostgreSQL, and returns the rows that they print.
+#[cfg(feature = "shared")]
 fn run_sql(database: &str, statements: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(&file, statements).unwrap();
+    std::fs::write(&file, statements).unwrap();
     let mut psql = Command::new("psql");
     psql.args(["-XAtq", "-v", "ON_ERROR_STOP=1", "-d", database, "-f"]).arg(file.path());
     let done = psql.output().unwrap();

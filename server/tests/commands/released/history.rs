@@ -30,7 +30,7 @@ impl StoredDeployment {
     pub(super) fn unpack(fixture: &str) -> Self {
         // The stores have pinned the addresses of their services.
         let ports = reserve_ports("history");
-        let testbed = Testbed::new(crate::PROGRAM);
+        let testbed = Testbed::new(crate::test_program());
         tar(&["-xzf", &format!("{FIXTURES}/{fixture}.tar.gz")], testbed.folder()).unwrap();
         let jobs = serde_json::from_slice(&std::fs::read(testbed.path("jobs.json")).unwrap());
         Self { testbed, jobs: jobs.unwrap(), _ports: ports }
@@ -129,7 +129,7 @@ fn every_kind_of_record_has_a_fixture() {
     assert!(done.status.success(), "{}", text(&done.stderr));
 }
 
-/// These take a minute, one after another. `make test` opens a fixture of each format.
+/// These take a minute, one after another. Other tests open a fixture of each format.
 mod long {
     use super::*;
 

@@ -93,7 +93,7 @@ fn an_alignment_by_oblivious_transfer_goes_on() -> Result<()> {
 
 #[test]
 fn a_retirement_and_a_succession_last() -> Result<()> {
-    let mut folder = Testbed::new(env!("CARGO_BIN_EXE_quorate"));
+    let mut folder = Testbed::new(crate::test_program());
     tar(&["-xzf", &fixture("6-succeeded")], folder.folder())?;
     assert_eq!(
         folder.run("join --list --store bank-1").lines().take(2).collect::<Vec<_>>(),
@@ -114,7 +114,7 @@ fn a_retirement_and_a_succession_last() -> Result<()> {
 
 #[tokio::test]
 async fn stored_parts_of_a_linear_model_open() -> Result<()> {
-    let folder = Testbed::new(env!("CARGO_BIN_EXE_quorate"));
+    let folder = Testbed::new(crate::test_program());
     tar(&["-xzf", &fixture("6-linear-parts")], folder.folder())?;
     let read = |name: &str| std::fs::read_to_string(folder.path(name));
     let job = serde_json::from_value(read("job")?.into())?;
@@ -131,7 +131,7 @@ async fn stored_parts_of_a_linear_model_open() -> Result<()> {
 #[test]
 fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()> {
     let _alone = reserve_ports("fleet");
-    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
+    let mut fleet = ReleasedFleet::new(crate::test_program());
     tar(&["-xzf", &fixture(6)], fleet.0.folder())?;
     let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
     let mut job = jobs.into_iter().find(|job| job.kind == "training").context("a training")?;
@@ -167,7 +167,7 @@ fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()>
     Ok(())
 }
 
-/// A payments job costs more than all others, so `make test` finishes only that of the newest format.
+/// A payments job costs more than all others, so the other tests finish only that of the newest format.
 mod long {
     #[test]
     fn payments_jobs_of_formats_1_4_and_5_go_on() -> anyhow::Result<()> {
@@ -179,7 +179,7 @@ mod long {
 
 fn go_on(format: impl Display, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
     let _alone = reserve_ports("fleet");
-    let mut fleet = ReleasedFleet::new(env!("CARGO_BIN_EXE_quorate"));
+    let mut fleet = ReleasedFleet::new(crate::test_program());
     tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
     let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
     let jobs: Vec<FleetJob> = jobs.into_iter().filter(chosen).collect();

@@ -1,4 +1,4 @@
-//! What an operator rehearses: loss, rollback, removal, wrong clocks (`make drills`).
+//! What an operator rehearses: loss, rollback, removal, wrong clocks.
 
 use std::fs;
 use std::path::Path;

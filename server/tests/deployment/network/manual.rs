@@ -44,7 +44,7 @@ fn stand_ins(world: &HostWorld) -> std::path::PathBuf {
 }
 
 fn run(world: &HostWorld, bin: &Path, host: &str, block: &str) -> String {
-    let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
+    let program = Path::new(crate::test_program()).parent().unwrap();
     let path = std::env::var("PATH").unwrap_or_default();
     let done = isolated_command("timeout")
         .args(["--kill-after=5", "600", "sh", "-e", "-c", block])

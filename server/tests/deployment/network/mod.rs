@@ -2,7 +2,7 @@
 //! over TLS and know each other by lines.
 //!
 //! The hosts are addresses in a network namespace that each test makes for itself, so that no caller is on
-//! loopback. Needs Linux, `unshare`, `ip`, `openssl` and `faketime`, which `make test-all` installs.
+//! loopback. Needs Linux, `unshare`, `ip`, `openssl` and `faketime`, which `make test-rest` installs.
 
 mod backups;
 mod drills;

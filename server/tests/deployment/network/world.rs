@@ -18,7 +18,7 @@ pub(crate) const HOSTS: [&str; 7] =
 /// Runs `body` in a network of its own, where every host has an address; `test` is the path of the test in `network`.
 pub(crate) fn alone(test: &str, body: impl FnOnce(HostWorld)) {
     if std::env::var_os(INSIDE).is_some() {
-        let world = HostWorld(Testbed::new(env!("CARGO_BIN_EXE_quorate")));
+        let world = HostWorld(Testbed::new(crate::test_program()));
         world.name_hosts();
         return body(world);
     }

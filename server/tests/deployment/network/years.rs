@@ -16,7 +16,7 @@ fn four_months_with_mutual_tls_survive_renewals_a_move_a_loss_and_a_restore() {
         "years::four_months_with_mutual_tls_survive_renewals_a_move_a_loss_and_a_restore",
         |world| {
             let package = Path::new(env!("CARGO_MANIFEST_DIR"));
-            let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
+            let programs = Path::new(crate::test_program()).parent().unwrap();
             let mut drill = isolated_command("timeout");
             drill.arg("1200").arg(package.join("tests/deployment/network/months.sh"));
             drill.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
@@ -133,7 +133,7 @@ fn a_check_of_any_backup_needs_no_peer_and_stops_no_original() {
             world.run(&format!("backup --store {store} --out {store}.age --to {}", reader.trim()));
         }
         assert!(world.tool("cp -a bank-1 copy").status.success());
-        let quorate = env!("CARGO_BIN_EXE_quorate");
+        let quorate = crate::test_program();
         let check = |world: &HostWorld, backup: &str| {
             world.tool(&format!("unshare --net {quorate} backup --json --check {backup}"))
         };

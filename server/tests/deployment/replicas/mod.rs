@@ -17,7 +17,8 @@ use quorate_server::demo::data::{LearningSource, PreparedData};
 use quorate_server::demo::job::WatchedRound;
 use world::ReplicaWorld;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+use crate::test_program;
+
 const BANKS: usize = 5;
 
 fn training(prepared: &PreparedData) -> JobSpec {
@@ -55,8 +56,8 @@ async fn three_aggregators_make_the_model_of_one() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let prepared =
         LearningSource::read("credit_default", None, &[])?.prepare(0, BANKS, folder.path())?;
-    let one = trained(ReplicaWorld::embedded(PROGRAM), &prepared).await?;
-    let three = trained(ReplicaWorld::start(PROGRAM, 3, ""), &prepared).await?;
+    let one = trained(ReplicaWorld::embedded(test_program()), &prepared).await?;
+    let three = trained(ReplicaWorld::start(test_program(), 3, ""), &prepared).await?;
     assert_eq!(one, three);
     Ok(())
 }
@@ -99,7 +100,7 @@ async fn sealed_trees(
 /// Each aggregator dies once, so one of the deaths hits the process that runs the searches.
 #[tokio::test(flavor = "multi_thread")]
 async fn sealed_trees_are_those_in_the_clear_although_aggregators_die() -> Result<()> {
-    let mut world = ReplicaWorld::start_with(PROGRAM, &["auth-1", "auth-2"], 2, "");
+    let mut world = ReplicaWorld::start_with(test_program(), &["auth-1", "auth-2"], 2, "");
     // The first rounds only count, and the later ones search.
     let (mut killed, mut killed_at) = (0, 3);
     let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
@@ -151,7 +152,7 @@ async fn sums(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_round_goes_on_without_the_aggregator_that_dies() -> Result<()> {
-    let mut world = ReplicaWorld::start(PROGRAM, 3, "");
+    let mut world = ReplicaWorld::start(test_program(), 3, "");
     // Each dies once, the one that runs the job among them, while chunks of a round arrive.
     let (mut killed, mut objects, mut died) = (0, 0, None::<Instant>);
     let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
@@ -181,7 +182,7 @@ fn outage() -> Result<Duration> {
 
 /// Sums go on although something is away for a while in the middle.
 async fn sums_without(stop: fn(&mut ReplicaWorld), resume: fn(&mut ReplicaWorld)) -> Result<()> {
-    let mut world = ReplicaWorld::start(PROGRAM, 2, "");
+    let mut world = ReplicaWorld::start(test_program(), 2, "");
     let mut away = false;
     let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         if !away && opened.len() == 1 {
@@ -208,7 +209,7 @@ async fn jobs_go_on_once_the_bucket_is_back() -> Result<()> {
 /// An aggregator's store is moved in the middle of a job, which ends where it lies then.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_job_goes_on_in_the_store_that_its_own_was_copied_into() -> Result<()> {
-    let mut world = ReplicaWorld::embedded(PROGRAM);
+    let mut world = ReplicaWorld::embedded(test_program());
     let mut moved = false;
     let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         if !moved && opened.len() == 2 {
@@ -230,7 +231,7 @@ async fn aggregators_are_replaced_by_a_newer_version_while_jobs_run() -> Result<
     let mut replaced = 0;
     let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
         if replaced < 3 && opened.len() > replaced {
-            world.replace(replaced, PROGRAM);
+            world.replace(replaced, test_program());
             replaced += 1;
         }
         Ok(())
@@ -243,7 +244,7 @@ async fn aggregators_are_replaced_by_a_newer_version_while_jobs_run() -> Result<
 /// While the database is away nobody can be recognised, which is no answer for good.
 #[tokio::test(flavor = "multi_thread")]
 async fn parties_of_a_closed_service_wait_for_its_database() -> Result<()> {
-    let mut world = ReplicaWorld::start(PROGRAM, 2, "--enrolment invited");
+    let mut world = ReplicaWorld::start(test_program(), 2, "--enrolment invited");
     let token = world.command("token create analyst --role creator --store aggregator-0")?;
     world.testbed.write("token", &token);
     let job = "title = 'closed'\nmax_parties = 3\nquorum = 3\ncollect_seconds = 120\n\
@@ -280,7 +281,7 @@ async fn parties_of_a_closed_service_wait_for_its_database() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_aggregators_use_the_keys_of_one_rotation() -> Result<()> {
-    let mut world = ReplicaWorld::start(PROGRAM, 2, "");
+    let mut world = ReplicaWorld::start(test_program(), 2, "");
     let table = SumTable { dim: 3, rounds: 1, max_abs: 10 };
     let job = world.create(&JobSpec::of_sum("unfinished", 3, table)).await?;
     let key = world.rotate()?;

@@ -3,5 +3,7 @@
 mod attacks;
 mod payments;
 mod sim;
+#[path = "../../../switches.rs"]
+mod switches;
 mod vertical;
 mod wire;

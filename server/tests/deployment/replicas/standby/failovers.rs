@@ -8,7 +8,7 @@ use quorate_tests::Postgres;
 use quorate_tests::testbed::{PATIENCE, Testbed};
 use tokio::time::sleep;
 
-use super::{AuthorityPair, PROGRAM, ReplicaWorld, check_logs, draw, sealed_trees};
+use super::{AuthorityPair, ReplicaWorld, check_logs, draw, sealed_trees, test_program};
 
 const OUTAGES: usize = 50;
 
@@ -37,7 +37,7 @@ async fn cause_outage(primary: &Postgres, replica: &mut Postgres) -> &'static st
 /// Stalls the replica until each process has seen an unacknowledged term of the other, and promotes
 /// it. Returns whether both processes run on.
 async fn survives_lost_terms(mutant: Option<&str>) -> Result<bool> {
-    let (mut testbed, primary) = (Testbed::new(PROGRAM), Postgres::start());
+    let (mut testbed, primary) = (Testbed::new(test_program()), Postgres::start());
     let replica = primary.replicate();
     let mut pair = AuthorityPair::new("auth-1", &primary.database()).await;
     pair.declare_synchronous();
@@ -92,7 +92,7 @@ async fn sealed_trees_need_no_recovery_after_fifty_outages() -> Result<()> {
     let mut outages = 0;
     while outages < OUTAGES {
         let (mut testbed, primary, mut pairs) =
-            (Testbed::new(PROGRAM), Postgres::start(), Vec::new());
+            (Testbed::new(test_program()), Postgres::start(), Vec::new());
         let mut replica = primary.replicate();
         for name in ["auth-1", "auth-2"] {
             let mut pair = AuthorityPair::new(name, &primary.database()).await;

@@ -22,7 +22,7 @@ use reqwest::{Client, RequestBuilder, StatusCode};
 use serde_json::Value;
 
 use super::world::ReplicaWorld;
-use super::{PROGRAM, sealed_trees};
+use super::{sealed_trees, test_program};
 
 fn draw(bound: usize) -> usize {
     getrandom::u32().unwrap() as usize % bound
@@ -30,7 +30,8 @@ fn draw(bound: usize) -> usize {
 
 /// Starts the first process of each pair, an aggregator, and the standbys.
 async fn start_world(names: &[&'static str]) -> Result<(ReplicaWorld, Vec<AuthorityPair>)> {
-    let (mut testbed, postgres, mut pairs) = (Testbed::new(PROGRAM), Postgres::start(), Vec::new());
+    let (mut testbed, postgres, mut pairs) =
+        (Testbed::new(test_program()), Postgres::start(), Vec::new());
     for name in names {
         let pair = AuthorityPair::new(name, &postgres.database()).await;
         (0..2).for_each(|copy| pair.start(&mut testbed, copy));
@@ -238,7 +239,7 @@ async fn fetch_stored_key(url: &str) -> Result<bytes::Bytes> {
 /// The store moves between two jobs. The keys are longer than a chunk, so they are files of the process that stored them.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_moved_authority_keeps_its_log_and_its_stored_keys() -> Result<()> {
-    let (mut testbed, postgres) = (Testbed::new(PROGRAM), Postgres::start());
+    let (mut testbed, postgres) = (Testbed::new(test_program()), Postgres::start());
     let pair = AuthorityPair::new("auth", &postgres.database()).await;
     let alone = ["--store", "auth-0", "--store-key", "key"];
     testbed.serve_command("auth-0", pair.command(&testbed, 0).args(alone));
@@ -259,7 +260,7 @@ async fn a_moved_authority_keeps_its_log_and_its_stored_keys() -> Result<()> {
     assert!(key.len() > 1 << 20 && fetch_stored_key(&pair.url).await? == key);
 
     let rotate = format!("authority rotate {}", pair.store_flags(0));
-    let mut command = isolated_command(PROGRAM);
+    let mut command = isolated_command(test_program());
     let refused = command.args(rotate.split(' ')).current_dir(world.testbed.folder()).output()?;
     assert!(text(&refused.stderr).contains("an authority is active"));
     pair.start(&mut world.testbed, 0);
