@@ -11,7 +11,6 @@ export PATH := $(PATH):$(HOME)/.cargo/bin:$(CURDIR)/target/tools/bin
 CARGO ?= cargo
 PYTHON ?= python3
 DEMO_ARGS ?= --model boost
-DEMO_OUT := demo-out
 TOOLS := target/tools
 BUILT := $(or $(CARGO_TARGET_DIR),target)/debug
 RELEASE := $(or $(CARGO_TARGET_DIR),target)/release
@@ -25,162 +24,116 @@ FUZZ_SECONDS ?= 60
 PEERS_ARGS ?=
 TFHE := --manifest-path tfhe/Cargo.toml --target-dir target --locked
 BOUND := --manifest-path benches/bound/Cargo.toml --target-dir target --locked
-OWN_SCHEME := --manifest-path lab/example/Cargo.toml --target-dir target --locked --config profile.dev.debug=false \
-	--config profile.dev.debug-assertions=false --config 'profile.dev.lto="off"'
+OWN_SCHEME := --manifest-path lab/example/Cargo.toml --target-dir target --locked --config Cargo.toml
+FUZZ := --manifest-path tests/fuzz/Cargo.toml --target-dir target --locked --config Cargo.toml
 
-# The program without what takes minutes to compile and no demo needs. Most of the workspace resolves features, so that
-# `make test` finds the libraries compiled. The Python crate would switch `workbooks` on, and the simulator the mutants.
-LEAN := --workspace --exclude quorate-python --exclude quorate-simulation --no-default-features
+# With one small test program, cargo resolves the features of `make test`, which then compiles no library again.
+DEMO_BUILD := --no-default-features --bin quorate --test secret_types
 STEP := scripts/step.sh
-# Always the whole workspace, so that nothing is compiled twice: selecting a package with -p would resolve other features.
+TIERS := $(PYTHON) scripts/tiers.py
 TEST := $(CARGO) test --workspace --locked --no-fail-fast
-# nextest overlaps the test programs, and times each test. It gives each test a process, so unit tests and simulations,
-# which share expensive keys, stay with cargo.
-NEXTEST = $(CARGO) nextest run --workspace --locked --test-threads $(RUST_TEST_THREADS)
-# The modules of tests that `make test` leaves out: those that need other programs, and the long sweeps.
-FIRST_TIER := --skip external:: --skip long::
-# Of the long tests, CI runs only those of released stores.
-RELEASED_STORES := released::long:: released::history::long::
-CORES := $(shell getconf _NPROCESSORS_ONLN)
-# Tests that start services mostly wait.
-export RUST_TEST_THREADS ?= $(shell echo $$((2 * $(CORES))))
 # Incremental compilation pays only after an edit, and slows the first build.
 export CARGO_INCREMENTAL ?= 0
 
-.PHONY: help demo python test test-core test-all test-rest test-long test-python test-wheel checks checks-slow tfhe tfhe-example lint bench bench-peers recipes text-models soak drills chart upgrade mutant \
-	fuzz docs programs deb image release times clean setup setup-lint setup-dev
+.PHONY: help setup demo test test-rest test-all lint weekly-checks soak fuzz upgrade tfhe-example bench bench-peers recipes \
+	docs python programs deb image release clean
 
 help:
 	@echo "make demo    five banks train boosted trees through key authorities and an aggregator"
 	@echo "             (DEMO_ARGS='--model logistic --no-faults' sets the options)"
-	@echo "make test    every protocol, command and stored format; needs no server"
-	@echo "make test-core  only the schemes and state machines, for use while you edit them"
-	@echo "make test-all   and the browser, PostgreSQL, proxies, long sweeps, lints, the Python package, tfhe"
-	@echo "make python  the wheel of the package quorate-client; make test-wheel also tests it"
-	@echo "make tfhe    the tests of quorate-tfhe; make tfhe-example runs its processes on 2,000 payments"
+	@echo "make test    the first tier: most unit tests, and each protocol through real services"
+	@echo "make test-rest   the second tier: all other services and commands, released stores, deployments, Python"
+	@echo "make test-all    both tiers, the lints, long sweeps, Spark, PyTorch and tfhe"
 	@echo "make lint    layers, licences, format and lints"
-	@echo "make bench   criterion benches, one measured sum per served scheme, vertical training"
-	@echo "make bench-peers   the mean of long vectors beside Flower, SecAgg+, CKKS and Paillier"
-	@echo "make recipes three banks unlearn, train and align language models; see client-sdk/python/recipes"
-	@echo "make text-models DATA=FOLDER   three banks train text models and attack them"
-	@echo "make soak    all tests in Rust with a new seed, the longest sweeps, and all that CI omits (SEED=N repeats a run)"
-	@echo "make drills  loss, rollback, removal and wrong clocks, as an operator rehearses them"
-	@echo "make chart   installs and upgrades of the chart against a real API server (micromamba)"
-	@echo "make upgrade EARLIER=COMMIT   services and banks of an earlier version get this one while jobs run, and go back"
-	@echo "make mutant CHECK=Floor   the attacks with one named check off: must fail"
-	@echo "make fuzz    coverage-guided fuzzing of every decoder (nightly, cargo-fuzz)"
 	@echo "make docs    the manual as a site with search; prints its first page"
-	@echo "make deb     a Debian package with units for systemd; prints its path"
-	@echo "make image   a container image, by buildah, podman or docker"
-	@echo "make release programs, wheel, package, image and bill of materials, reproducibly, with checksums"
-	@echo "             (ARCH=aarch64 builds for Arm)"
-	@echo "make times   how long a newcomer and CI wait, from a fresh clone"
-	@echo "make clean   remove build outputs and the demo's folder"
+	@echo "make python  the wheel of the package quorate-client"
+	@echo "make release programs, wheel, Debian package, image and bill of materials, reproducibly, with checksums"
+	@echo "             (ARCH=aarch64 builds for Arm; make deb and make image build one of them)"
+	@echo "make clean   remove build outputs"
+	@echo "CONTRIBUTING.md has the command for editing, the fuzzers and the benches."
 
 setup:
 	@scripts/setup.sh
-
-setup-lint:
-	@scripts/setup.sh rustfmt clippy
-
-setup-dev:
-	@scripts/setup.sh venv tests
 
 # The second opinion runs outside the binary and shares no code with it: a script trains pooled logistic regression on
 # the same fold, and check_demo.py compares.
 demo: setup
 	@echo "Compiling the services: some minutes the first time, seconds after that."
 	@echo "Then five banks train a model together, and a script checks it: half a minute."
-	$(CARGO) build --locked $(LEAN) --bin quorate
+	$(CARGO) build --locked $(DEMO_BUILD)
 	$(BUILT)/quorate demo --check $(DEMO_ARGS)
-	$(PYTHON) scripts/check_demo.py --out $(DEMO_OUT)
-
-lint: setup-lint
-	$(CARGO) test --locked -p xtask --bin xtask
-	$(CARGO) xtask names >/dev/null
-	$(CARGO) xtask layers
-	$(CARGO) xtask licences
-	$(CARGO) xtask imports
-	$(CARGO) xtask lab
-	$(CARGO) fmt --all --check
-# `cargo fmt` does not find the modules that the list of workloads declares.
-	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
-# `--all-targets` would omit the test programs that `make test` leaves out.
-	$(CARGO) clippy --workspace --lib --bins --examples --benches --test '*' --locked -- -D warnings
-# The workspace switches every feature on.
-	$(CARGO) clippy --locked -p quorate-server --no-default-features -- -D warnings
+	$(PYTHON) scripts/check_demo.py --out demo-out
 
 test: setup
-	@echo "Compiling and running the tests. The README says how long the first run takes."
-	@if $(CARGO) nextest --version >/dev/null 2>&1; then \
-		failed=0; \
-		$(STEP) "unit tests and simulations" $(TEST) --lib --test protocols -- $(FIRST_TIER) || failed=$$?; \
-		$(STEP) "services and commands" $(NEXTEST) --tests -E 'not (kind(lib) | binary(=protocols))' -- $(FIRST_TIER); \
-		exit $$failed; \
-	else $(STEP) "tests in Rust" $(TEST) --tests -- $(FIRST_TIER); fi
-	@$(STEP) "examples of the documentation" $(TEST) --doc
+	@echo "Compiling and running the first tier. The README says how long the first run takes."
+	@$(TIERS) first
+	@$(STEP) "examples of the documentation" $(CARGO) quick --locked --doc
 	@$(STEP) --report
+	@echo "The first tier has passed. It leaves out most tests of services, commands and released stores, the dearest unit tests,"
+	@echo "backups, Parquet, workbooks, deployments and Python. \`make test-rest\` runs those, and \`make test-all\` everything."
 
-# These packages alone need few dependencies, which are compiled once more.
-test-core: setup
-	@echo "Schemes, state machines, attacks and mutants. This omits tables, models, stores, services, commands and long sweeps."
-	CARGO_INCREMENTAL=1 $(CARGO) test --locked -p quorate-crypto -p quorate-protocols -p quorate-simulation -- $(FIRST_TIER)
-
-test-all: test test-rest test-long test-python checks checks-slow tfhe
-	@$(STEP) --report
-
-test-rest: setup-dev
-	@$(STEP) "other programs and released stores" $(TEST) --tests -- external:: $(RELEASED_STORES)
-	@$(STEP) "deployments and opendp" $(TEST) --test deployment --test opendp -- --skip replicas::
-# These move long vectors and hardly wait: more of them than cores would look like jobs that hang.
-	@$(STEP) "several aggregators" $(TEST) --test deployment -- replicas:: --test-threads $(CORES)
+# pytest runs one test at a time, so it runs beside the others.
+PYTHON_TESTS := short
+test-rest:
+	@scripts/setup.sh venv tests
+	@log=$$(mktemp); failed=0; \
+		$(STEP) "Python package" scripts/python.sh dev $(PYTHON_TESTS) >$$log 2>&1 & \
+		$(TIERS) second || failed=1; \
+		echo "Waiting for the tests in Python."; \
+		wait $$! || failed=1; cat $$log; rm $$log; exit $$failed
 	@$(STEP) "ciphertexts of python-paillier" scripts/phe_interop.sh
+	@$(STEP) --report
 
-test-long: setup
-	@$(STEP) "long sweeps" $(TEST) --tests -- long:: $(RELEASED_STORES:%=--skip %)
+test-all: PYTHON_TESTS := all
+test-all: test test-rest lint weekly-checks
+	@$(TIERS) weekly
+	@$(STEP) --report
 
-# PYTHON_TESTS=short omits Spark and PyTorch.
-test-python: setup-dev
-	@$(STEP) "Python package" scripts/python.sh dev $(PYTHON_TESTS)
-
+# clippy compiles the tests' own builds. If `.ci/run` has set these variables for the tests too, nothing is compiled twice.
+lint: export RUSTC_WORKSPACE_WRAPPER := clippy-driver
+lint: export CLIPPY_ARGS := -Dwarnings
+lint:
+	@scripts/setup.sh rustfmt clippy
+	$(CARGO) fmt --all --check
+	for other in benches/bound lab/example tests/fuzz tfhe; do $(CARGO) fmt --manifest-path $$other/Cargo.toml --check; done
+# `cargo fmt` does not find the modules that the list of workloads declares.
+	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
+	@$(STEP) "tests of xtask" $(CARGO) test --locked -p xtask --bin xtask
+	$(CARGO) xtask names >/dev/null
+	for check in layers licences imports lab; do $(CARGO) xtask $$check; done
+	@$(TIERS) check $(DEMO_BUILD)
+	@$(STEP) "lints without the tests' features" $(CARGO) clippy --locked -p quorate-server --no-default-features -- -D warnings
 # With the profiles of our Cargo.toml, the other workspaces find most of their dependencies checked.
-checks: setup-lint
-	@$(STEP) "lints" $(MAKE) lint
+	@$(STEP) "lints of the bench beside Prio3" $(CARGO) clippy $(BOUND) --config Cargo.toml -- -D warnings
+	@$(STEP) "lints of tfhe" $(CARGO) clippy $(TFHE) --config Cargo.toml --all-targets -- -D warnings
 	@$(STEP) "security of the lattice sets" $(PYTHON) scripts/lattice.py
 	@$(STEP) "graphs of pairwise masks" $(PYTHON) scripts/graph.py
 	@$(STEP) "second opinion" $(PYTHON) scripts/check_demo.py --self-test
 	@$(STEP) "bill of materials" $(PYTHON) server/deb/test_sbom.py
-	@$(STEP) "format of the bench beside Prio3" rustfmt --check benches/bound/main.rs
-	@$(STEP) "lints of the bench beside Prio3" $(CARGO) clippy $(BOUND) --config Cargo.toml -- -D warnings
-	@$(STEP) "format of tfhe" $(CARGO) fmt --manifest-path tfhe/Cargo.toml --check
-	@$(STEP) "lints of tfhe" $(CARGO) clippy $(TFHE) --config Cargo.toml --all-targets -- -D warnings
 
-# These compile for minutes and seldom fail, so `make soak` runs them in place of CI.
-checks-slow: setup
+# These compile for minutes and seldom fail, so `make test-all` and `make soak` run them in place of CI.
+weekly-checks:
+	@scripts/setup.sh clippy
 # The workspace can hide a missing feature.
 	@$(STEP) "quorate alone" $(CARGO) check --locked -p quorate-server
 	@$(STEP) "quorate-authority alone" $(CARGO) check --locked -p quorate-authority
-	@$(STEP) "documents" $(CARGO) doc --workspace --no-deps --locked
+	@$(STEP) "lints of the fuzzers" $(CARGO) clippy $(FUZZ) --all-targets -- -D warnings
+	@$(STEP) "lints of a scheme of one's own" $(CARGO) clippy $(OWN_SCHEME) --all-targets -- -D warnings
 	@$(STEP) "a scheme of one's own" $(CARGO) test $(OWN_SCHEME)
+	@$(STEP) "documents" $(CARGO) doc --workspace --no-deps --locked
 	@$(STEP) "benches, once" $(TEST) --bench '*'
-
-# A workspace of its own, which is never built with the others; the folder is shared, because most of its
-# dependencies are the same.
-tfhe: setup
+# A workspace of its own, which is never built with the others.
 	@$(STEP) "tests of tfhe" $(CARGO) test $(TFHE)
 	@$(STEP) "documents of tfhe" $(CARGO) doc $(TFHE) --no-deps
 
 tfhe-example: setup
-	$(CARGO) build --locked $(LEAN) --bin quorate
+	$(CARGO) build --locked $(DEMO_BUILD)
 	$(CARGO) build $(TFHE)
 	tfhe/example.sh $(BUILT)
 
 python:
 	@scripts/setup.sh venv
 	$(CROSS) scripts/wheel.sh
-
-test-wheel: python setup-dev
-	scripts/python.sh release
 
 # Other systems in an environment of their own; nothing but loopback is used once they are installed.
 bench-peers:
@@ -202,11 +155,6 @@ recipes: python
 	@OMP_NUM_THREADS=1 PYTHONPATH=client-sdk/python $(TOOLS)/recipes/bin/python -m recipes \
 		$(if $(DATA),--banking77 $(DATA)) $(RECIPES_ARGS)
 
-# In the environment that client-sdk/python/recipes/README.md sets up. TEXT_ARGS=--json prints the figures of every run.
-text-models: DATA ?= banking77
-text-models:
-	@PYTHONPATH=client-sdk/python $(PYTHON) -m recipes.text_models $(DATA) $(TEXT_ARGS)
-
 bench: setup
 	$(CARGO) bench --locked -p quorate-benches
 	$(CARGO) run --release $(BOUND)
@@ -220,14 +168,13 @@ bench: setup
 soak: SEED := $(shell echo $$RANDOM)
 # Ignored tests that write fixtures, or need an earlier program.
 soak: CHORES := released::make seeds_of_the_fuzzers another_version newer_version
-soak: setup-dev checks-slow test-python tfhe tfhe-example
+soak: weekly-checks tfhe-example
+	@scripts/setup.sh venv tests
+	scripts/python.sh dev
 	@echo "To repeat this run: make soak SEED=$(SEED)"
 	export QUORATE_TEST_SEED=$(SEED) QUORATE_CRASH_SEED=$${QUORATE_CRASH_SEED:-$(SEED)} PROPTEST_RNG_SEED=$(SEED) \
 		QUORATE_SIM_SEEDS=$${QUORATE_SIM_SEEDS:-100000} QUORATE_CRASH_JOBS=$${QUORATE_CRASH_JOBS:-500}; \
-		$(TEST) --release --lib --test '*' -- --include-ignored $(CHORES:%=--skip %)
-
-mutant: setup
-	QUORATE_MUTANT=$(CHECK) $(TEST) --test protocols attacks::
+		RUST_TEST_THREADS=$$((2 * $$(nproc))) $(TEST) --release --lib --test '*' -- --include-ignored $(CHORES:%=--skip %)
 
 fuzz: setup
 	@command -v cargo-fuzz >/dev/null || { echo "needs: cargo install cargo-fuzz, and a nightly toolchain"; exit 1; }
@@ -235,16 +182,11 @@ fuzz: setup
 		$(CARGO) +nightly fuzz run $$target -- -max_total_time=$(FUZZ_SECONDS); \
 	done
 
-drills: setup-dev
-	$(TEST) --test deployment -- drills
-
-chart: setup-dev
-	$(PYTHON) scripts/chart.py
-
-# The earlier program is built in a folder of its own, as the tests' own program is.
+# The earlier program is built in a folder of its own.
 upgrade: EARLIER ?= cc6cd31e
 upgrade: OLD := $(abspath $(or $(CARGO_TARGET_DIR),target))/earlier
-upgrade: setup-dev
+upgrade:
+	@scripts/setup.sh venv tests
 	@test -d $(OLD)/source || git worktree add --detach $(OLD)/source $(EARLIER)
 	git -C $(OLD)/source checkout --quiet --detach $(EARLIER)
 	cd $(OLD)/source && CARGO_TARGET_DIR=$(OLD) $(CARGO) build --locked -p quorate-server
@@ -284,9 +226,5 @@ image:
 release:
 	scripts/release.sh $(ARCH)
 
-times:
-	scripts/times.sh
-
 clean:
 	$(CARGO) clean
-	rm -rf $(DEMO_OUT)

@@ -17,8 +17,8 @@ if ! "$VENV/bin/python" -c "import phe; assert phe.__version__ == '$VERSION'" 2>
 	fi
 fi
 
-# The whole workspace, so that features resolve as in the tests and nothing is compiled twice.
-"${CARGO:-cargo}" build --locked --workspace --features quorate-crypto/testkit --example phe_interop
+# The features of `make test`, so that nothing is compiled twice.
+"${CARGO:-cargo}" build --locked --no-default-features --example phe_interop
 mkdir -p "$OUT"
 target/debug/examples/phe_interop write "$OUT/ours.json"
 "$VENV/bin/python" scripts/phe_interop.py "$OUT/ours.json" "$OUT/theirs.json"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs a wheel alone in a fresh environment, and runs our Python tests and those of the last release against it. With the
-# argument `dev` the wheel holds what `make test` has built; with `release` it is that of `make python`.
+# argument `dev` the wheel holds the build of the second tier; with `release` it is that of `make python`.
 # A second argument `short` omits Spark and PyTorch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -15,7 +15,7 @@ TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 TORCH_VERSION=2.10
 RELEASED=cc6cd31e
-SCRIPTS=("$HERE"/{scripts/chart,server/deb/test_sbom,benches/peers/speed}.py)
+SCRIPTS=("$HERE"/{scripts/chart,scripts/tiers,server/deb/test_sbom,benches/peers/speed}.py)
 # Without stored bytecode every process compiles its imports again, and on a busy machine Ray gives up waiting for its agent.
 unset PYTHONDONTWRITEBYTECODE
 # Ray would run its workers at a low priority, and they would starve beside other tests.
@@ -35,11 +35,14 @@ if ! install_tools; then
 fi
 
 if [ "$PROFILE" = dev ]; then
-	# The targets of the tests, so that no crate is compiled again with other features.
-	"${CARGO:-cargo}" build --locked --workspace --lib --bin quorate --test commands
+	scripts/tiers.py build --lib
 	rm -rf "$WHEELS"
 	PATH=$TOOLS/bin:$PATH pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation \
-		--config-settings "built=$TARGET/debug" --wheel-dir "$WHEELS" .
+		--config-settings "built=$TARGET/full/debug" --wheel-dir "$WHEELS" .
+	# The wheel's own program obeys no test switch.
+	mkdir -p "$TARGET/full/debug/test-programs"
+	export QUORATE_BIN=$TARGET/full/debug/test-programs/quorate
+	test -L "$QUORATE_BIN" || ln -s ../quorate-test "$QUORATE_BIN"
 fi
 WHEEL=$(ls "$WHEELS"/*.whl)
 

@@ -17,7 +17,7 @@ type -P kill >/dev/null || missing+=(procps)
 case " $* " in
     *" venv "*) python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv) ;;
 esac
-# What `make test-all` drives or starts: hosts and clocks, a browser, an image, a database, balancers.
+# What `make test-rest` drives or starts: hosts and clocks, a browser, an image, a database, balancers.
 case " $* " in
     *" tests "*)
         command -v ip >/dev/null || missing+=(iproute2)

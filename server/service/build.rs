@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Folders with the code of the programs, relative to this crate.
-const SOURCES: [&str; 11] = [
+const SOURCES: [&str; 12] = [
     "src",
     "../authority/src",
     "../src",
@@ -14,6 +14,7 @@ const SOURCES: [&str; 11] = [
     "../../crypto/src",
     "../../demo/src",
     "../../lab/src",
+    "../../models/kernels/src",
     "../../models/src",
     "../../protocols/src",
     "../../runtime/src",
@@ -39,9 +40,15 @@ fn main() {
     if let Ok(commit) = env::var("QUORATE_COMMIT") {
         return println!("cargo::rustc-env=QUORATE_BUILD_COMMIT={commit}");
     }
+    let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
+    // An incremental build names no commit, or each edit would compile this crate and the authority again.
+    println!("cargo::rerun-if-env-changed=CARGO_INCREMENTAL");
+    if !is_release && !env::var("CARGO_INCREMENTAL").is_ok_and(|value| value == "0") {
+        return println!("cargo::rustc-env=QUORATE_BUILD_COMMIT=unknown");
+    }
     let mut watched = SOURCES.map(str::to_owned).to_vec();
     // A commit that changes no code would otherwise make developers link all tests again.
-    if env::var("PROFILE").is_ok_and(|profile| profile == "release") {
+    if is_release {
         let files = ["HEAD", "logs/HEAD"].iter();
         watched.extend(files.filter_map(|file| git(&["rev-parse", "--git-path", file])));
     }

@@ -2,13 +2,9 @@
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
+use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
 
-use hyper_util::rt::{TokioExecutor, TokioIo};
-use hyper_util::server::conn::auto::Builder;
-use s3s::auth::SimpleAuth;
-use s3s::service::S3ServiceBuilder;
-use s3s_fs::FileSystem;
 use tokio::sync::oneshot;
 
 /// Its only bucket.
@@ -96,24 +92,6 @@ impl Bucket {
         let (stop, stopped) = oneshot::channel::<()>();
         let (folder, address) = (self.folder.path().to_owned(), self.address);
         let (ready, started) = std::sync::mpsc::channel();
-        let serve = async move {
-            let mut service = S3ServiceBuilder::new(FileSystem::new(folder).unwrap());
-            service.set_auth(SimpleAuth::from_single(KEY, SECRET));
-            let service = service.build();
-            let socket = tokio::net::TcpSocket::new_v4().unwrap();
-            socket.set_reuseaddr(true).unwrap();
-            socket.bind(address).unwrap();
-            let listener = socket.listen(128).unwrap();
-            ready.send(()).unwrap();
-            loop {
-                let (stream, _) = listener.accept().await.unwrap();
-                let service = service.clone();
-                tokio::spawn(async move {
-                    let server = Builder::new(TokioExecutor::new());
-                    let _ = server.serve_connection(TokioIo::new(stream), service).await;
-                });
-            }
-        };
         let thread = std::thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_multi_thread()
                 .worker_threads(1)
@@ -122,7 +100,7 @@ impl Bucket {
                 .unwrap();
             runtime.block_on(async {
                 tokio::select! {
-                    () = serve => {}
+                    () = serve(folder, address, ready) => {}
                     _ = stopped => {}
                 }
             });
@@ -131,4 +109,35 @@ impl Bucket {
         started.recv().expect("the S3 server does not start");
         self.running = Some((stop, thread));
     }
+}
+
+#[cfg(feature = "full")]
+async fn serve(folder: PathBuf, address: SocketAddr, ready: Sender<()>) {
+    use hyper_util::rt::{TokioExecutor, TokioIo};
+    use hyper_util::server::conn::auto::Builder;
+    use s3s::auth::SimpleAuth;
+    use s3s::service::S3ServiceBuilder;
+    use s3s_fs::FileSystem;
+
+    let mut service = S3ServiceBuilder::new(FileSystem::new(folder).unwrap());
+    service.set_auth(SimpleAuth::from_single(KEY, SECRET));
+    let service = service.build();
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.set_reuseaddr(true).unwrap();
+    socket.bind(address).unwrap();
+    let listener = socket.listen(128).unwrap();
+    ready.send(()).unwrap();
+    loop {
+        let (stream, _) = listener.accept().await.unwrap();
+        let service = service.clone();
+        tokio::spawn(async move {
+            let server = Builder::new(TokioExecutor::new());
+            let _ = server.serve_connection(TokioIo::new(stream), service).await;
+        });
+    }
+}
+
+#[cfg(not(feature = "full"))]
+async fn serve(_: PathBuf, _: SocketAddr, _: Sender<()>) {
+    panic!("this build lacks the S3 server; run `cargo test --workspace`");
 }

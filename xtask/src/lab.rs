@@ -1,32 +1,27 @@
-//! Checks with `cargo tree` that no user's program holds a laboratory scheme or a test switch.
+//! Checks with `cargo tree` that no installed program holds a laboratory scheme or a test switch.
 
-use std::path::Path;
-
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Result, bail};
 
 /// The packages that `cargo install`, `pip` and `make release` build, each alone.
 const SHIPPED: [&str; 3] = ["quorate-server", "quorate-authority", "quorate-python"];
 
-/// Features that no user's program may have.
+/// Features that no installed program may have.
 const FORBIDDEN: [&str; 5] = ["lab-mife-ref", "testkit", "mutants", "seeded-noise", "simulation"];
 
 /// The arguments with which cargo prints, a line per package, its name and resolved features.
 /// (`--edges features` would hide what a feature of the root package itself switches on.)
 const TREE: &str = "tree --locked --offline --edges normal,build --prefix none --format {p}|{f}";
 
-/// Returns every forbidden feature of the shipped packages, and of the program of `make demo`.
+/// Returns every forbidden feature of the shipped packages.
 ///
 /// # Errors
-/// When cargo fails, or the Makefile does not say how the demo is built.
-pub(crate) fn check_builds(root: &Path) -> Result<Vec<String>> {
-    let makefile = std::fs::read_to_string(root.join("Makefile"))?;
-    let demo = makefile.lines().find_map(|line| line.strip_prefix("LEAN := "));
-    let demo = demo.context("the Makefile does not define LEAN")?;
-    let shipped = SHIPPED.map(|package| format!("--package {package}"));
+/// When cargo fails.
+pub(crate) fn check_builds() -> Result<Vec<String>> {
     let mut findings = Vec::new();
-    for build in shipped.iter().map(String::as_str).chain([demo]) {
-        let tree = crate::cargo(&Vec::from_iter(TREE.split(' ').chain(build.split(' '))))?;
-        let describe = |feature| format!("`cargo build {build}` would enable {feature}");
+    for package in SHIPPED {
+        let tree = crate::cargo(&Vec::from_iter(TREE.split(' ').chain(["--package", package])))?;
+        let describe =
+            |feature| format!("`cargo build --package {package}` would enable {feature}");
         findings.extend(check(&tree)?.into_iter().map(describe));
     }
     Ok(findings)

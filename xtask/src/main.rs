@@ -4,7 +4,7 @@
 //!   reach no network, database or executor; the authority links no model, SDK or table reader; `tfhe` is in none;
 //! - `imports`: no files of different folders of a crate import each other in a circle, and only the commands `demo` and
 //!   `bench` use the demo or the laboratory;
-//! - `lab`: no user's program contains a laboratory scheme or a test switch;
+//! - `lab`: no installed program contains a laboratory scheme or a test switch;
 //! - `licences`: crates, their licences and sources are those that `deny.toml` allows;
 //! - `names`: prints which files name each workload, and where code of all protocols names one of them; a workload is
 //!   named in its own files and in the lists of all;
@@ -29,7 +29,7 @@ fn main() -> ExitCode {
     let mut arguments = std::env::args().skip(1);
     let findings = match (arguments.next().as_deref(), arguments.next()) {
         (Some("layers"), None) => layers(),
-        (Some("lab"), None) => lab::check_builds(root()),
+        (Some("lab"), None) => lab::check_builds(),
         (Some("licences"), None) => licences(),
         (Some("imports"), None) => imports(),
         (Some("released"), None) => released::write(root()),

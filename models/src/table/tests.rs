@@ -292,6 +292,7 @@ fn own_names_texts_and_units_become_those_of_the_job() {
     assert!(table.adapt(&twice).unwrap_err().to_string().contains("both called \"amount\""));
 }
 
+#[cfg(feature = "workbooks")]
 #[test]
 fn a_workbook_is_a_table() {
     // A cover sheet; then a title, names, numbers that are no text, dates, percentages and an empty cell.
