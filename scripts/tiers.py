@@ -107,7 +107,8 @@ def compile_other_tests(quick: dict[str, Program]) -> dict[str, Program]:
     (metadata,) = read_output([CARGO, "metadata", "--no-deps", "--format-version=1"])
     targets = (one for package in json.loads(metadata)["packages"] for one in package["targets"])
     missing = {target["name"] for target in targets if target["kind"] == ["test"]} - quick.keys()
-    named = [f"--test={name}" for name in sorted({"commands", *missing})]
+    # With `program`, cargo builds the `quorate-authority` that the image and the chart need.
+    named = [f"--test={name}" for name in sorted({"commands", "program", *missing})]
     return quick | compile_tests("compiling with all features", [*FULL, "--lib", *named])
 
 
