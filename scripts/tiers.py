@@ -26,7 +26,7 @@ CORES = len(os.sched_getaffinity(0))
 TIERS = ("first", "second", "weekly")
 
 #: The libraries, programs and build scripts that `make test` may compile. Say in the commit why you raise it.
-MAX_UNITS = 999
+MAX_UNITS = 445
 
 #: The build of `make demo`, `make test` and `cargo quick`.
 QUICK = ["--no-default-features"]
