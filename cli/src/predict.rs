@@ -34,9 +34,10 @@ pub(super) struct PredictArgs {
     /// standard input.
     rows: PathBuf,
     /// Tables of the other parties, for a model of `quorate train --identifier` or `--payments`. Every row of the label
-    /// holder or the network then gets a line, with a score or a note. Flags for alerts and reasons do not apply.
+    /// holder or the network then gets a line, with a score or a note. Of the flags for alerts and reasons,
+    /// only --alerts applies, and only to payments.
     #[arg(value_name = "MORE")]
-    #[arg(conflicts_with_all = ["id", "alerts", "precision", "amount", "reasons", "contributions", "features", "add"])]
+    #[arg(conflicts_with_all = ["id", "precision", "amount", "reasons", "contributions", "features", "add"])]
     partners: Vec<PathBuf>,
     /// Output file for the scores. The default is standard output.
     #[arg(long, value_name = "FILE.csv", output_file())]
@@ -102,11 +103,20 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     if let Some(model) = PaymentsModel::read(&args.model)? {
         let (options, schema) = (args.table.options(), args.schema.as_deref().map(read_text));
         let schema = schema.transpose()?;
-        return predict_payments::run(&model, &files, &options, schema.as_deref(), || {
-            open_output(args)
-        });
+        return predict_payments::run(
+            &model,
+            &files,
+            &options,
+            schema.as_deref(),
+            args.alerts,
+            || open_output(args),
+        );
     }
     if let Some(model) = JoinedModel::read(&args.model)? {
+        ensure!(
+            args.alerts.is_none(),
+            "a model over several parties' columns has no alerts; remove --alerts"
+        );
         ensure!(args.schema.is_none(), "this model holds its schemas; remove --schema");
         let options = args.table.options();
         return predict_joined::run(&model, files, &options, &args.limits, || open_output(args));

@@ -1,11 +1,15 @@
-//! Scores payments with a forest on a machine that has the banks' tables too.
+//! Scores payments with a model on a machine that has the banks' tables too.
 
 use std::collections::HashMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use quorate_client::internal::{PaymentScore, PaymentsModel, PaymentsSource, count_unscored};
+use quorate_client::internal::{
+    PaymentRules, PaymentScore, PaymentsModel, PaymentsSource, RequestedAccounts, count_alerts,
+    count_unscored,
+};
+use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::payments::PaymentsError;
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::schema_file::SchemaDocument;
@@ -18,12 +22,13 @@ use super::predict_joined::is_named_after;
 pub(super) fn read_with<T>(
     file: &Path,
     options: &ReadOptions,
-    schema: Option<&str>,
+    (schema, rules): (Option<&str>, PaymentRules),
     read: impl FnOnce(PaymentsSource<'_>) -> Result<T, PaymentsError>,
 ) -> anyhow::Result<T> {
     let label = format!("the schema of {}", file.display());
     let schema = schema.map(|text| SchemaDocument::parse(text, &label)).transpose()?;
     let schema = schema.unwrap_or_default();
+    let schema = if rules == PaymentRules::Current { schema.to_payments()? } else { schema };
     let (origin, options) =
         (&TableOrigin::File(file.to_owned()), &schema.declare_zones(options.clone()));
     Ok(read(PaymentsSource { origin, options, mapping: &schema.file.own() })?)
@@ -37,15 +42,19 @@ pub(super) fn find_bank<'a>(
     banks.into_iter().filter(|bank| is_named_after(file, bank)).max_by_key(|bank| bank.len())
 }
 
-/// Writes a line for every payment of the first file. The others hold the banks' accounts.
+/// Writes a line for every payment of the first file, or for its `alerts`. The other files hold the banks' accounts.
 pub(super) fn run(
     model: &PaymentsModel,
     files: &[&PathBuf],
     options: &ReadOptions,
     schema: Option<&str>,
+    alerts: Option<AlertChoice>,
     open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
 ) -> anyhow::Result<()> {
-    let schema = |party: usize| schema.or(model.schemas.get(party).map(String::as_str));
+    let schema = |party: usize| match schema {
+        Some(_) => (schema, PaymentRules::Current),
+        None => (model.schemas.get(party).map(String::as_str), model.rules),
+    };
     let (payments, accounts) = files.split_first().context("name the table of payments")?;
     let expected = || {
         format!(
@@ -53,7 +62,8 @@ pub(super) fn run(
             model.banks.join(", ")
         )
     };
-    let (mut books, mut warnings) = (HashMap::new(), Vec::new());
+    let (mut books, mut warnings) =
+        (HashMap::new(), Vec::from_iter(model.warn_of_age().map(str::to_owned)));
     for file in accounts {
         let bank = find_bank(file, &model.banks).filter(|bank| !books.contains_key(*bank));
         let bank = bank
@@ -61,26 +71,32 @@ pub(super) fn run(
         let party = model.banks.iter().position(|other| other == bank).unwrap_or(0) + 1;
         let (rows, notes) =
             read_with(file, options, schema(party), |table| table.read_fit_accounts())?;
-        books.insert(bank.clone(), AccountBook::new(&rows));
+        books.insert(bank.clone(), AccountBook::new(&rows).under(model.rules));
         warnings.extend(notes.into_iter().map(|note| format!("{bank}: {note}")));
     }
     ensure!(books.len() == model.banks.len(), "a bank's table is missing; {}", expected());
     let banks = model.banks.iter().map(|bank| Name::new(bank)).collect::<Result<Vec<_>, _>>()?;
     let (file, notes) =
         read_with(payments, options, schema(0), |table| table.read_file(&banks, false))?;
-    let lines = model.score_in_clear(&file, &books)?;
+    let mut lines = model.score_in_clear(&file, &books)?;
     for (bank, book) in model.banks.iter().filter_map(|bank| books.get_key_value(bank)) {
-        let sides = file.list_readable().flat_map(|(_, own)| {
-            [
-                (&own.sender_bank, &own.ordering_account),
-                (&own.receiver_bank, &own.beneficiary_account),
-            ]
-        });
-        let accounts = sides.filter(|side| side.0 == bank).map(|side| side.1.as_str());
-        warnings.extend(book.doubt(accounts).map(|doubt| format!("{bank}: {doubt}")));
+        let asked =
+            RequestedAccounts::of_payments(file.list_asked().map(|(_, own)| own), bank, book);
+        warnings
+            .extend(asked.count().list_warnings().iter().map(|doubt| format!("{bank}: {doubt}")));
     }
-    for warning in warnings.into_iter().chain(notes).chain(count_unscored(&lines)) {
+    for warning in warnings
+        .into_iter()
+        .chain(notes)
+        .chain(model.list_warnings(&file))
+        .chain(count_unscored(&lines))
+    {
         eprintln!("warning: {warning}");
+    }
+    if let Some(choice) = alerts {
+        lines.retain(|line| line.score.is_some());
+        lines.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
+        lines.truncate(count_alerts(choice, lines.len()));
     }
     let mut output = open()?;
     let written = output.write_all(&PaymentScore::to_csv(&lines, "score")?);

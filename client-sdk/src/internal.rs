@@ -9,6 +9,11 @@ pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::use_clipped_steps;
 pub use quorate_models::internal::write_beside;
+pub use quorate_models::internal::{
+    AccountMatches, ForestSeeds, PaymentFile, PaymentRating, PaymentRules, PaymentScore,
+    PaymentsModel, PaymentsRequest, PaymentsSource, PaymentsTraining, RequestedAccounts,
+    compare_scores, count_unscored, find_count_sigma, plan_in_clear, plan_payments, score_held_out,
+};
 pub use quorate_models::internal::{AdaptEvent, AdaptInput, ChosenModel, MonthlyModels, adapt};
 pub use quorate_models::internal::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
@@ -21,10 +26,8 @@ pub use quorate_models::internal::{
     MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults, find_label_fault,
 };
 pub use quorate_models::internal::{
-    PaymentFile, PaymentRating, PaymentScore, PaymentsModel, PaymentsRequest, PaymentsSource,
-    compare_in_clear, compare_scores, count_unscored, plan_payments,
+    ScoredTable, ScoringInput, count_alerts, rank_columns, read_all_rows,
 };
-pub use quorate_models::internal::{ScoredTable, ScoringInput, rank_columns, read_all_rows};
 pub use quorate_models::internal::{Trial, TrialBank, TrialGain};
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;

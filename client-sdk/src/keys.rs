@@ -38,6 +38,8 @@ use crate::transport::{Ask, CallError, Transport};
 
 /// The pin of the party's own name.
 const PARTY: &str = "party";
+/// The pin of the authority that serves jobs under a threshold scheme.
+const FIRST: &str = "first";
 const CERTIFICATE: &str = "certificate";
 /// Longest certificate read, in bytes.
 pub(crate) const MAX_CERTIFICATE_BYTES: usize = 4096;
@@ -90,6 +92,27 @@ pub async fn pin_party(store: &Store, name: &Name) -> Result<(), PartyError> {
         }
         _ => pin(store, PARTY, name.as_str().as_bytes().to_vec()).await,
     }
+}
+
+/// Returns the first of the `authorities` by name, as they were when the party first connected or last retired its first one.
+///
+/// # Security
+/// An authority that is added later knows no earlier sum, so it must not become the only one of a job.
+pub(crate) async fn pin_first_authority(
+    store: &Store,
+    authorities: &[PinnedAuthority],
+) -> Result<Name, PartyError> {
+    let (pinned, retired) =
+        (store.get_record(PIN, FIRST).await?, joining::list_retired(store).await?);
+    let pinned = pinned.map(|name| decode::<Name>(&name)).transpose()?;
+    if let Some(name) = pinned.filter(|name| !retired.contains_key(name)) {
+        return Ok(name);
+    }
+    let first = authorities.iter().map(|authority| &authority.key.name).min();
+    let first =
+        first.ok_or_else(|| PartyError::Config("name at least one authority".to_owned()))?;
+    store.commit(Batch::new().put_record(PIN, FIRST, encode(first))).await?;
+    Ok(first.clone())
 }
 
 /// Makes a store free for another name, if no authority ever certified keys of this one.

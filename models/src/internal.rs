@@ -25,10 +25,14 @@ pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::month::labels::find_label_fault;
 pub use crate::month::{MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults};
 pub use crate::payments::file::{PaymentFile, PaymentScore, compare_scores, count_unscored};
-pub use crate::payments::kept_model::{
-    ForestSeeds, ForestTraining, PaymentRating, PaymentsModel, compare_in_clear, find_count_sigma,
-};
+pub use crate::payments::kept_model::{PaymentRating, PaymentsModel, spread_classes};
+pub use crate::payments::matches::{AccountMatches, RequestedAccounts};
 pub use crate::payments::reader::PaymentsSource;
+pub use crate::payments::rules::PaymentRules;
+pub use crate::payments::training::{
+    ForestSeeds, ForestTraining, ListedRows, PaymentsTraining, find_count_sigma, find_sides,
+    plan_in_clear, score_held_out,
+};
 pub use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
 };
@@ -37,7 +41,7 @@ pub use crate::schema_file::agreement::{JoinedSchemas, join_schema_files};
 pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::document::find_aimed_schema;
 pub use crate::schema_file::keys::LabelCheck;
-pub use crate::scored_table::{ScoredTable, ScoringInput};
+pub use crate::scored_table::{ScoredTable, ScoringInput, count_alerts};
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
 pub use crate::table::folder::list_table_files;

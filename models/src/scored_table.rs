@@ -102,16 +102,8 @@ impl ScoredTable {
         rows.sort_by(|a, b| rank(*b).total_cmp(&rank(*a)));
         for choice in choices {
             match *choice {
-                AlertChoice::Count(count) => {
-                    rows.truncate(usize::try_from(count).unwrap_or(usize::MAX))
-                }
-                #[expect(
-                    clippy::cast_possible_truncation,
-                    clippy::cast_sign_loss,
-                    reason = "a share of a count"
-                )]
-                AlertChoice::Share(share) => {
-                    rows.truncate((share * self.scores.len() as f64).ceil() as usize)
+                AlertChoice::Count(_) | AlertChoice::Share(_) => {
+                    rows.truncate(count_alerts(*choice, self.scores.len()));
                 }
                 AlertChoice::Score(_) | AlertChoice::Precision(_) => {
                     let least = choice.find_threshold(model.evaluation())?.probability;
@@ -135,5 +127,20 @@ impl ScoredTable {
         // Otherwise each reason would scan its column of timestamps again.
         self.table.add_derived_columns(&model.schema()?.columns);
         Reasons::with_covers(model, covers, &self.data.select(rows))
+    }
+}
+
+/// Returns how many of so many `rows` are alerts at most.
+#[must_use]
+pub fn count_alerts(choice: AlertChoice, rows: usize) -> usize {
+    match choice {
+        AlertChoice::Count(count) => usize::try_from(count).unwrap_or(usize::MAX),
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a share of a count"
+        )]
+        AlertChoice::Share(share) => (share * rows as f64).ceil() as usize,
+        AlertChoice::Score(_) | AlertChoice::Precision(_) => rows,
     }
 }

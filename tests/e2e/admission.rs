@@ -107,7 +107,7 @@ async fn ask(world: &Deployment, jobs: &[(String, Manifest)], state: &str) -> Re
 #[tokio::test(flavor = "multi_thread")]
 async fn a_party_gives_the_recorded_answers() -> Result<()> {
     let (mut left, mut lines) = (list_jobs(), Vec::new());
-    // Threshold jobs have one authority.
+    // Some jobs need two authorities, and others one.
     for world in [Deployment::start().await?, Deployment::one(None).await?] {
         let (http, url) = (Transport::new(PATIENCE)?, world.aggregator.url());
         let (party, mut jobs) = (world.party(PARTY).await?, Vec::new());

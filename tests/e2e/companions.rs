@@ -227,6 +227,39 @@ impl Consortium {
     }
 }
 
+/// A threshold scheme has only the first authority, which is in every other job too.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_with_one_authority_evades_neither_companions_nor_a_budget() -> Result<()> {
+    const THRESHOLD: &str = "scheme = 'elgamal'\nmodulus_bits = 32";
+    for schemes in [["", THRESHOLD], [THRESHOLD, ""]] {
+        let mut banks = Consortium::of(4).await?;
+        let mut run = async |scheme: &str, parties: &[usize], privacy: &str| {
+            let count = parties.len();
+            let job = format!(
+                "format = 2\ntitle = 'h'\nmax_parties = {count}\nquorum = {count}\n{scheme}\n[histogram]\ncolumn = 'amount'\n\
+                 edges = [500]\nmax_rows = 1000\n{privacy}"
+            );
+            if !privacy.is_empty() && scheme == schemes[0] {
+                banks.world =
+                    Deployment::of(&[Default::default(), Default::default()], Some(3.0), true)
+                        .await?;
+            }
+            let job = banks.world.create(&JobFile::read(&job)?.into_spec()?).await?;
+            banks.take_part(job, parties, &[]).await?;
+            anyhow::Ok(match banks.world.status(job).await?.outcome {
+                Some(JobOutcome::Failed { code, .. }) => code,
+                other => format!("{other:?}"),
+            })
+        };
+        assert_eq!(run(schemes[0], &FOUR, "").await?, "Some(Done)");
+        assert_eq!(run(schemes[1], &THREE, "").await?, "NO_COMPANIONS");
+        let noise = "[privacy]\ndata_set = 'd'\nepsilon = 2.5";
+        assert_eq!(run(schemes[0], &FOUR, noise).await?, "Some(Done)");
+        assert_eq!(run(schemes[1], &FOUR, noise).await?, "BUDGET_SPENT");
+    }
+    Ok(())
+}
+
 /// Nothing proves that the rows of an evaluation are new, but each bank knows whether it trained with them.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bank_hears_that_it_evaluates_a_model_with_rows_of_its_training() -> Result<()> {

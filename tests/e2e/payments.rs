@@ -349,6 +349,111 @@ fn a_bank_that_is_lost_is_left_out() -> Result<()> {
     })
 }
 
+impl PaymentsData {
+    /// Starts the first `banks` banks, and the network.
+    async fn start_all(
+        &self,
+        world: &Deployment,
+        job: Hash,
+        banks: usize,
+    ) -> Result<(PaymentsTask, Vec<PaymentsTask>)> {
+        let mut running = Vec::new();
+        for bank in self.accounts.keys().take(banks) {
+            running.push(start(world, None, job, bank, bank_part(self, bank)).await?);
+        }
+        Ok((start(world, None, job, &name("network"), network_part(self, 0)).await?, running))
+    }
+
+    /// Runs a job with the first `banks` banks until all have ended.
+    async fn run(&self, world: &Deployment, job: Hash, banks: usize) -> Result<NetworkFinished> {
+        let (network, banks) = self.start_all(world, job, banks).await?;
+        let finished = ended(network).await?;
+        for bank in banks {
+            ensure!(ended(bank).await?.outcome == Outcome::Done, "a bank ended otherwise");
+        }
+        finished.network.context("the network's part")
+    }
+}
+
+/// Three banks need two for the key. The deployment has two authorities.
+#[test]
+fn a_scoring_job_goes_on_without_an_absent_bank_and_ends_without_its_network() -> Result<()> {
+    simulate(async {
+        let (data, world) = (PaymentsData::new(3, 60)?, Deployment::start().await?);
+        let spec = data.spec().count_by_accounts();
+        let training = world.create(&data.job(spec.clone())).await?;
+        data.run(&world, training, 3).await?;
+        let scoring =
+            JobSpec { collect_seconds: 10.0, ..data.job(spec.to_scoring(training.into())) };
+        let all = data.run(&world, world.create(&scoring).await?, 3).await?;
+        assert_eq!((all.scores.len(), all.unscored.len()), (60, 0));
+
+        let job = world.create(&scoring).await?;
+        let (network, banks) = data.start_all(&world, job, 2).await?;
+        until(async || world.count("letters.carried").await.is_ok_and(|count| count == 3)).await?;
+        let late =
+            start(&world, None, job, &name("bank03"), bank_part(&data, &name("bank03"))).await?;
+        let why = ended(late).await.err().context("the late bank took part")?.to_string();
+        ensure!(why.contains("has begun without this bank"), "{why}");
+        let without = ended(network).await?.network.context("the network's part")?;
+        for bank in banks {
+            ensure!(ended(bank).await?.outcome == Outcome::Done, "a bank ended otherwise");
+        }
+        let is_away = |row: usize| {
+            [&data.payments[row].sender_bank, &data.payments[row].receiver_bank]
+                .contains(&&"BANK03".to_owned())
+        };
+        let (away, here): (Vec<_>, Vec<_>) =
+            all.scores.iter().copied().partition(|(row, _)| is_away(*row));
+        ensure!(!away.is_empty() && !here.is_empty(), "the payments lack a case");
+        assert_eq!(
+            (without.scores, without.unscored),
+            (here, away.iter().map(|own| own.0).collect())
+        );
+
+        let (network, mut banks) = data.start_all(&world, world.create(&scoring).await?, 1).await?;
+        for party in [network, banks.remove(0)] {
+            let why = ended(party).await.err().context("one bank made a key")?.to_string();
+            ensure!(why.contains("2 of the 3 parties needed"), "{why}");
+        }
+
+        let (network, banks) = data.start_all(&world, world.create(&scoring).await?, 3).await?;
+        until(async || world.count("letters.carried").await.is_ok_and(|count| count == 4)).await?;
+        network.abort();
+        for bank in banks {
+            let outcome = ended(bank).await?.outcome;
+            ensure!(
+                matches!(&outcome, Outcome::Failed(why) if why.detail.contains("silent for 80 s")),
+                "{outcome:?}"
+            );
+        }
+        Ok(())
+    })
+}
+
+/// The network waits for four windows, each longer than the silence that would end its job.
+#[test]
+fn a_network_that_waits_has_not_abandoned_its_job() -> Result<()> {
+    simulate(async {
+        let (data, world) = (PaymentsData::new(3, 100)?, Deployment::one(None).await?);
+        let mut spec = data.spec();
+        (spec.queries.per_window, spec.queries.window_ms) = (1, 25_000);
+        let job = world
+            .create(&JobSpec { collect_seconds: 5.0, max_attempts: 2, ..data.job(spec) })
+            .await?;
+        let mut banks = Vec::new();
+        for bank in data.accounts.keys() {
+            banks.push(start(&world, None, job, bank, bank_part(&data, bank)).await?);
+        }
+        let network = start(&world, None, job, &name("network"), network_part(&data, 4)).await?;
+        assert_eq!(ended(network).await?.network.context("the network's part")?.scores.len(), 4);
+        for bank in banks {
+            assert_eq!(ended(bank).await?.outcome, Outcome::Done);
+        }
+        Ok(())
+    })
+}
+
 /// A job with noise charges every bank and the authority; an authority whose ledger is spent releases
 /// nothing, and the network says why.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -244,7 +244,9 @@ pub(super) fn training(
     let schema = with_target(file, tell)?;
     let (request, title) = (settings.wish()?, settings.title(&schema.target));
     let model = settings.trained(tell);
-    let usual = USUAL.iter().find(|usual| usual.name == model).context("unknown model")?;
+    let usual = USUAL.iter().find(|usual| usual.name == model);
+    let usual = usual
+        .with_context(|| format!("--model {model} requires --payments; choose another model"))?;
     let workload = settings.suit_noise_and_scheme((usual.workload)(schema, &request), &request)?;
     let workload = with_real_target(workload, SchemaDocument::read(file)?.real_target())?;
     let workload = settings.limit_rows(workload, request.parties, tell)?;

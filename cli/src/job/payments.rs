@@ -19,16 +19,17 @@ const DEFAULT_EPSILON: f64 = 4.0;
 /// The flags of payments jobs.
 #[derive(Debug, Default, Args)]
 pub(super) struct PaymentsFlags {
-    /// Names of a payment network and its banks, which train a fraud forest and keep it for --predict.
+    /// Names of a payment network and its banks, which train a fraud model and keep it for --predict.
     ///
     /// The default epsilon is 4, and --exact removes the noise.
     #[arg(long, value_name = "PARTY", num_args = 3.., value_parser = parse_name)]
     #[arg(conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict", "parties"])]
     pub(super) payments: Vec<Name>,
-    /// Maximum number of payments that the forest scores in its whole life. The default is the maximum, 1048576.
+    /// Maximum number of payments that the model scores in its whole life. The default is 1048576, and for more each
+    /// bank must agree with `quorate party --max-queries`.
     #[arg(long, value_name = "N", requires = "payments", conflicts_with_all = ["file", "predict"])]
     max_queries: Option<u64>,
-    /// Maximum number of scored payments of one account in the forest's whole life. The default is 1000.
+    /// Maximum number of scored payments of one account in the model's whole life. The default is 1000.
     #[arg(long, value_name = "N", requires = "payments", conflicts_with_all = ["file", "predict"])]
     max_account_queries: Option<u32>,
     /// Further party that decrypts only the labels of payments (with --predict). All parties then run
@@ -55,14 +56,19 @@ impl PaymentsFlags {
         let (network, banks) = self.payments.split_first().context("name the network")?;
         let flags = &settings.training;
         for (flag, is_given) in [
-            ("--model", flags.model.is_some()),
             ("--scheme", flags.scheme.as_deref().is_some_and(|scheme| scheme != "elgamal")),
             ("--validation-fraction", flags.validation_fraction.is_some()),
             ("--exact", flags.exact && flags.epsilon.is_some()),
         ] {
             ensure!(!is_given, "{flag} has no meaning in this payments job; remove the flag");
         }
+        let is_forest = flags.model.as_deref() == Some("forest");
+        ensure!(
+            is_forest || flags.model.as_deref().is_none_or(|model| model == "accounts"),
+            "a payments job has the models accounts and forest; choose one, or remove --model"
+        );
         let request = PaymentsRequest {
+            is_forest,
             trees: flags.rounds,
             max_rows: flags.max_rows,
             max_queries: self.max_queries,
@@ -71,8 +77,8 @@ impl PaymentsFlags {
         };
         let spec = plan_payments(network.clone(), banks.to_vec(), request);
         tell(Remark::note(format!(
-            "in its whole life, the forest scores at most {} payments, and {} of each account; a score reveals to \
-             {network} the worse rating of the payment's two accounts",
+            "in its whole life, the model scores at most {} payments, and {} of each account; a score reveals to \
+             {network} the ratings of the payment's two accounts",
             spec.queries.total, spec.queries.per_account
         )));
         let parties = u32::try_from(self.payments.len())?;

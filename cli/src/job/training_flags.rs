@@ -12,7 +12,13 @@ use quorate_protocols::workload::{MIN_TABLE_ROWS, ModelSpec, VerticalModel};
 /// The models that need no settings, each with what it is.
 fn models() -> PossibleValuesParser {
     let value = |usual: &JobPreset| PossibleValue::new(usual.name).help(usual.about);
-    PossibleValuesParser::new(USUAL.iter().map(value))
+    let payments = [
+        PossibleValue::new("accounts").help(
+            "The network's own model, with a lift for each severity of an account (--payments)",
+        ),
+        PossibleValue::new("forest").help("The random forest of the paper PV4FAD (--payments)"),
+    ];
+    PossibleValuesParser::new(USUAL.iter().map(value).chain(payments))
 }
 
 fn list_schemes() -> PossibleValuesParser {
@@ -24,12 +30,12 @@ fn list_schemes() -> PossibleValuesParser {
 /// it.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct TrainingFlags {
-    /// Model to train. The default is boosted trees, which are sealed if the services allow it, or
-    /// logistic regression with elgamal and with --vertical.
+    /// Model to train. The default is boosted trees, which are sealed if the services allow it,
+    /// logistic regression with elgamal and with --vertical, or accounts with --payments.
     #[arg(long, value_parser = models())]
     pub(crate) model: Option<String>,
     /// Encryption of the sums. The default is pad, the functional encryption of HybridAlpha. elgamal
-    /// and paillier are the threshold encryption of the Truex hybrid, and need one authority.
+    /// and paillier are the threshold encryption of the Truex hybrid, and use only the first authority by name.
     #[arg(long, value_parser = list_schemes(), hide_possible_values = true)]
     pub(crate) scheme: Option<String>,
     /// Number of training rounds, trees, or passes over the rows. The default depends on the model.
@@ -45,7 +51,7 @@ pub(crate) struct TrainingFlags {
     #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u64).range(MIN_TABLE_ROWS..))]
     pub(crate) max_rows: Option<u64>,
     /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the
-    /// aggregator, the job's creator and every party. A payments forest gets no noise.
+    /// aggregator, the job's creator and every party. A payments model gets no noise.
     #[arg(long)]
     pub(crate) exact: bool,
     /// Privacy budget that a training or evaluation spends, such as 4. Boosted trees on two classes are then

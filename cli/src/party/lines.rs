@@ -208,7 +208,7 @@ pub(crate) fn describe_phase(phase: &str) -> &str {
         "flagged" => "the authority checks the encrypted counts",
         "summed" => "collecting the banks' shares of the noise",
         "frozen" => "decrypting the counts",
-        "trained" => "the forest is trained",
+        "trained" => "the model is trained",
         "serving" => "scoring payments",
         "failed" => "the training has failed",
         other => other,

@@ -140,8 +140,8 @@ enum PartyAction {
     },
     /// Remove a party, so that no further sum includes its contributions.
     ///
-    /// It is enough to remove the party at one authority, because every authority must agree to
-    /// each sum.
+    /// It is enough to remove the party at the authority whose name sorts first, because that one must agree to
+    /// each sum. Any other authority stops all sums except those under threshold encryption.
     Remove {
         /// Name of the party to remove.
         #[arg(value_parser = parse_name)]
@@ -284,6 +284,10 @@ struct Participation {
     /// no noise. Without one, it warns after 10.
     #[arg(long, value_name = "N")]
     max_sealed_trainings: Option<u32>,
+    /// Maximum number of payments that a model trained with this bank may score in its whole life.
+    /// The default is 1048576.
+    #[arg(long, value_name = "N")]
+    max_queries: Option<u64>,
     /// Rejection of every total that the party cannot verify, instead of a warning. Unchecked
     /// sealed trees, vertical and payments jobs, and the schemes secagg-plus, elgamal and paillier
     /// have no verified totals.
@@ -354,6 +358,7 @@ impl Participation {
         rules.seen_alone = self.seen_alone;
         rules.require_sealed = self.require_sealed;
         rules.max_sealed_trainings = self.max_sealed_trainings;
+        rules.max_queries = self.max_queries;
         rules.require_verified = self.require_verified;
         rules.require_cosigned = self.cosigned == "required";
         rules.sealed_until_decided = self.sealed_until_decided;

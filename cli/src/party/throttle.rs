@@ -54,7 +54,8 @@ impl ProgressThrottle {
             | PartyEvent::Sealed { round: 1.., .. }
             | PartyEvent::Receipt { round: 1.., .. }
             | PartyEvent::Shared { round: 1.., .. }
-            | PartyEvent::Scored { .. } => Vec::new(),
+            | PartyEvent::Scored { .. }
+            | PartyEvent::AccountsMatched(_) => Vec::new(),
             PartyEvent::Handled { message, .. } => {
                 let is_new = describe_work(message).is_some_and(|work| self.work.insert(work));
                 Vec::from_iter(is_new.then(|| event.clone()))

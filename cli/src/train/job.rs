@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus};
-use quorate_client::internal::{Remark, RemarkKind};
+use quorate_client::internal::{AccountMatches, Remark, RemarkKind};
 use quorate_client::launcher::fleet::Fleet;
 use quorate_client::launcher::job::{AggregatorClient, Followed};
 use quorate_client::learn::compare::{JointAndOwn, JointAndOwnErrors};
@@ -46,6 +46,8 @@ pub(super) struct BankResult {
     pub(super) gain: Option<BankGain>,
     /// In a vertical job, the bank's people whom all others have, and the rest.
     pub(super) people: Option<[u32; 2]>,
+    /// In a payments job, how well the bank's table matches the payments.
+    pub(super) matches: Option<AccountMatches>,
 }
 
 /// The lines of `quorate party --json` that a [`BankResult`] needs.
@@ -57,6 +59,7 @@ enum BankEvent {
     RowsCompared { common: u32, unmatched: u32 },
     Compared(JointAndOwn),
     ComparedErrors(JointAndOwnErrors),
+    AccountsMatched(AccountMatches),
 }
 
 /// The lines of a payment network's log that show its progress.
@@ -216,7 +219,7 @@ fn find_error(log: &str) -> Option<String> {
 
 fn read_result(log: &str, model: PathBuf) -> BankResult {
     let warnings = decode_lines(log).collect();
-    let mut result = BankResult { model, warnings, gain: None, people: None };
+    let mut result = BankResult { model, warnings, gain: None, people: None, matches: None };
     for event in decode_lines(log) {
         match event {
             BankEvent::DataLost { column, unknown, missing, detail } => {
@@ -231,6 +234,7 @@ fn read_result(log: &str, model: PathBuf) -> BankResult {
             BankEvent::RowsCompared { common, unmatched } => {
                 result.people = Some([common, unmatched])
             }
+            BankEvent::AccountsMatched(matches) => result.matches = Some(matches),
             BankEvent::Compared(gain) => result.gain = Some(BankGain::Classes(gain)),
             BankEvent::ComparedErrors(gain) => result.gain = Some(BankGain::Number(gain)),
         }

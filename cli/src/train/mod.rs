@@ -10,12 +10,15 @@ mod trial;
 mod vertical;
 mod workspace;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::Evaluation;
-use quorate_client::internal::{Remark, RemarkKind, RemarkLevel, Trial, rank_columns};
+use quorate_client::internal::{
+    AccountMatches, Remark, RemarkKind, RemarkLevel, Trial, rank_columns,
+};
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
@@ -61,7 +64,7 @@ pub(super) struct TrainArgs {
     /// The table with the target is the label holder's. Can be repeated.
     #[arg(long = "identifier", value_name = "COLUMN", conflicts_with_all = ["weight", "customer", "exact"])]
     identifiers: Vec<String>,
-    /// Training of a fraud forest (PV4FAD). The first table holds a network's payments, and each other one the
+    /// Training of a fraud model (PV4FAD). The first table holds a network's payments, and each other one the
     /// accounts of the bank that it is named after. A schema file only maps names and values.
     #[arg(long, conflicts_with_all = ["target", "identifiers", "positive", "weight", "customer"])]
     #[arg(conflicts_with_all = ["categorical", "numeric", "ignore", "keep"])]
@@ -154,6 +157,8 @@ struct TrainingSummary {
     noiseless: Vec<Option<f64>>,
     /// Beside private trees that hide customers, the same with trees that hide single rows.
     by_row: Vec<Option<f64>>,
+    /// In a payments job, how well each bank's table matches the payments.
+    matches: BTreeMap<String, AccountMatches>,
 }
 
 impl TrainingSummary {
@@ -215,10 +220,11 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         let (model, report) =
             (args.out.to_string_lossy(), report.as_deref().map(Path::to_string_lossy));
         let TrainingSummary { validation, is_trial, .. } = &summary;
-        say!(
-            "{}",
-            json!({ "model": model, "report": report, "banks": banks, "validation": validation, "second_training": is_trial })
-        );
+        let mut result = json!({ "model": model, "report": report, "banks": banks, "validation": validation, "second_training": is_trial });
+        if args.payments {
+            result["accounts_matched"] = json!(summary.matches);
+        }
+        say!("{result}");
         return Ok(());
     }
     let report = report.map(|file| format!(" and {}", file.display())).unwrap_or_default();

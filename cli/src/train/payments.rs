@@ -1,14 +1,16 @@
 //! Implements `quorate train --payments`, for a network's payments and its banks' accounts.
 
 use std::collections::HashMap;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
-use quorate_client::internal::{PaymentsModel, compare_in_clear};
+use anyhow::{Context as _, bail, ensure};
+use quorate_client::internal::{PaymentRules, PaymentsModel, compare_scores, score_held_out};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::read_text;
 use quorate_protocols::pv4fad::PaymentsParams;
 use quorate_protocols::wire::Name;
+use quorate_protocols::workload::Workload;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, list_banks, tell_remarks};
@@ -34,7 +36,10 @@ fn list_parties(args: &TrainArgs) -> anyhow::Result<Vec<(Bank, Option<String>)>>
         parties.push((Bank { schema, ..party }, text));
     }
     let (options, (network, schema)) = (args.table.parsed.options(), &parties[0]);
-    let named = read_with(&network.data, &options, schema.as_deref(), |table| table.list_banks())
+    let named =
+        read_with(&network.data, &options, (schema.as_deref(), PaymentRules::Current), |table| {
+            table.list_banks()
+        })
         .context("the first table must hold the network's payments")?;
     "network".clone_into(&mut parties[0].0.name);
     for (bank, _) in &mut parties[1..] {
@@ -65,13 +70,18 @@ pub(super) async fn train(
     let names =
         parties.iter().map(|party| Name::new(&party.name)).collect::<Result<Vec<_>, _>>()?;
     let (options, mut books) = (args.table.parsed.options(), HashMap::new());
-    let read = read_with(&parties[0].data, &options, schemas[0].as_deref(), |table| {
-        table.read_file(&names[1..], true)
-    });
-    let payments = read?.0.training;
+    let read = read_with(
+        &parties[0].data,
+        &options,
+        (schemas[0].as_deref(), PaymentRules::Current),
+        |table| table.read_file(&names[1..], true),
+    );
+    let (file, _) = read?;
     for (bank, schema) in parties.iter().zip(&schemas).skip(1) {
         let read =
-            read_with(&bank.data, &options, schema.as_deref(), |table| table.read_fit_accounts());
+            read_with(&bank.data, &options, (schema.as_deref(), PaymentRules::Current), |table| {
+                table.read_fit_accounts()
+            });
         books.insert(bank.name.clone(), AccountBook::new(&read?.0));
     }
     // `quorate predict` scores without services.
@@ -79,12 +89,17 @@ pub(super) async fn train(
 
     let members = TrainingSchemas::Payments(names);
     let mut job = LocalJob::create(workspace, "Training", members, flags, &mut warn).await?;
-    let step = format!("training the forest on {} labelled payments", payments.len());
+    let step = format!("training on {} labelled payments", file.training.len());
     let results = job.run(&parties, &step).await?;
-    let params = PaymentsParams::of(job.followed.manifest())?;
+    let manifest = job.followed.manifest().clone();
     drop(job);
     let mut model =
         PaymentsModel::read(&results[0].model)?.context("the network wrote no model")?;
+    let matches = parties
+        .iter()
+        .zip(&results)
+        .filter_map(|(bank, own)| Some((bank.name.clone(), own.matches?)));
+    let matches = matches.collect();
     tell_remarks(&parties, results.into_iter().map(|result| result.warnings));
     model.schemas = schemas.into_iter().flatten().collect();
     write(&args.out, model.to_json().to_string().as_bytes())?;
@@ -96,7 +111,13 @@ pub(super) async fn train(
             "training again in the clear, without the newest {:.0} % of the payments, to compare it with the network alone",
             100.0 * share
         ));
-        gain = compute(move || compare_in_clear(payments, &books, &params, share)).await??;
+        let (params, Workload::Payments(spec)) =
+            (PaymentsParams::of(&manifest)?, manifest.workload)
+        else {
+            bail!("the aggregator has created another kind of job");
+        };
+        let lines = compute(move || score_held_out(file, &books, (&spec, &params), share));
+        gain = compare_scores(&report_while(lines).await??);
         match gain {
             None => tell(
                 MessageLevel::Note,
@@ -104,12 +125,31 @@ pub(super) async fn train(
             ),
             Some(gain) if !gain.gains() => tell(
                 MessageLevel::Warning,
-                "the forest does no better than the network alone, whose score is the column `alone`; train on more \
+                "the joint model does no better than the network alone, whose score is the column `alone`; train on more \
                  payments, or raise --epsilon",
             ),
             Some(_) => {}
         }
     }
     let gains = vec![gain.map(BankGain::Classes)];
-    Ok(TrainingSummary { banks: parties, gains, is_trial: true, ..TrainingSummary::default() })
+    Ok(TrainingSummary {
+        banks: parties,
+        gains,
+        matches,
+        is_trial: true,
+        ..TrainingSummary::default()
+    })
+}
+
+/// Runs `work`, and says regularly that it goes on.
+async fn report_while<T>(work: impl Future<Output = T>) -> T {
+    let (start, mut work) = (Instant::now(), Box::pin(work));
+    loop {
+        match tokio::time::timeout(Duration::from_secs(20), &mut work).await {
+            Ok(done) => return done,
+            Err(_) => {
+                tell_plain(format_args!("  still training, after {} s", start.elapsed().as_secs()))
+            }
+        }
+    }
 }

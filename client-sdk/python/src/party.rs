@@ -55,6 +55,8 @@ struct ConnectionSettings {
     rollback_guard: Option<PathBuf>,
     #[serde(default)]
     require_cosigned: bool,
+    #[serde(default)]
+    max_queries: Option<u64>,
 }
 
 impl ConnectionSettings {
@@ -88,6 +90,7 @@ impl ConnectionSettings {
         rules.seen_alone = self.seen_alone;
         rules.require_sealed = self.require_sealed;
         rules.max_sealed_trainings = self.max_sealed_trainings;
+        rules.max_queries = self.max_queries;
         rules.require_verified = self.require_verified;
         rules.require_cosigned = self.require_cosigned;
         config.patience = Duration::try_from_secs_f64(self.patience).map_err(|_| {

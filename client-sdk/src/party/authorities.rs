@@ -46,7 +46,12 @@ impl PartyCore {
         keys::enrol(&self.store, &self.http, &self.name, &authorities).await?;
         keys::load_hybrid_keys(&self.store, &self.name, &self.keys).await?;
         let certificates = keys::all_certificates(&self.store).await?;
-        let next = Trusted::new(authorities, certificates, self.authorities.own.clone())?;
+        let next = Trusted::new(
+            authorities,
+            certificates,
+            self.authorities.own.clone(),
+            trusted.first.clone(),
+        )?;
         *self.authorities.now.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);
         Ok(())
     }

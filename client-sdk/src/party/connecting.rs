@@ -166,7 +166,8 @@ impl PartySettings {
                 open_accountant(&store, rules.max_epsilon, account, policy.require_noise).await?
             }
         };
-        let trusted = Trusted::new(authorities, certificates, policy.clone())?;
+        let first = keys::pin_first_authority(&store, &authorities).await?;
+        let trusted = Trusted::new(authorities, certificates, policy.clone(), first)?;
         let inner = PartyCore {
             store,
             http,

@@ -56,10 +56,10 @@ impl From<JobInput> for PartyData {
     fn from(input: JobInput) -> Self {
         match input {
             JobInput::Data(data) => data,
-            JobInput::Payments(PaymentFile { training: mut payments, new }) => {
-                let first = payments.len();
-                payments.extend(new.into_iter().flat_map(|new| new.payment));
-                let score = payments.len() - first;
+            JobInput::Payments(file) => {
+                let new = Vec::from_iter(file.list_asked().map(|(_, payment)| payment.clone()));
+                let (score, mut payments) = (new.len(), file.training);
+                payments.extend(new);
                 Self::Payments(PaymentsPart::Network(NetworkTask { payments, score }))
             }
         }
@@ -264,9 +264,7 @@ impl DataSource {
                 let banks = spec.banks.iter().filter(|bank| Some(*bank) != spec.find_key_holder());
                 let banks = Vec::from_iter(banks.cloned());
                 let (mut file, notes) = payments.read_file(&banks, !spec.only_scores())?;
-                for new in file.new.iter_mut().filter(|new| new.payment.is_ok()).skip(self.score) {
-                    new.payment = Err("the payment is beyond --score-rows".to_owned());
-                }
+                file.limit_scores(self.score);
                 return Ok((JobInput::Payments(file), notes_of(&notes).collect()));
             }
             Workload::Payments(spec) if spec.network == *name => {

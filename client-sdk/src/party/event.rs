@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use quorate_models::internal::AccountMatches;
 use quorate_protocols::wire::Name;
 use serde::Serialize;
 
@@ -252,6 +253,9 @@ pub enum PartyEvent {
     },
     /// As [`PartyEvent::Compared`], for a target that is a number.
     ComparedErrors(JointAndOwnErrors),
+    /// At the end of a payments job, a bank's shares of unknown accounts and wrong names among those requested since its start.
+    #[doc(hidden)]
+    AccountsMatched(AccountMatches),
 }
 
 impl From<&UnusableValues> for PartyEvent {

@@ -42,6 +42,8 @@ pub struct OwnerRules {
     pub auto_join: bool,
     /// The kinds of jobs for which the owner says that the file holds vectors.
     pub vector_kinds: Vec<WorkloadKind>,
+    /// The most payments that a model trained with this bank may score. The default is 2^20.
+    pub max_queries: Option<u64>,
     /// The party that may decrypt labels. Only `quorate-tfhe` names one.
     pub key_holder: Option<Name>,
     /// The owner's schema file.

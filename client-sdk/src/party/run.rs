@@ -22,6 +22,7 @@ use super::admission::admit;
 use super::contribute::Contributor;
 use super::holder::KeyHolder;
 use super::job::JoinedJob;
+use super::payments::rules::mark_current;
 use super::recomputing::HeldVectors;
 use super::records::MACHINE;
 use super::sums::AcceptedResults;
@@ -69,7 +70,7 @@ impl<'a> JobRun<'a> {
                 let machine =
                     PartyJob::join(entry, &party.trusted().minima, package, initial.hash())?;
                 let (recorder, said) = (party.recorder(&id), [] as [PartyOutput; 0]);
-                let guard = party.guard(manifest).await?;
+                let guard = party.guard(manifest).await?.and(mark_current(manifest));
                 Host::create(recorder, MACHINE, machine, &said, guard).await?
             }
         };

@@ -5,7 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::job::{AcceptancePolicy, AuthorityKey};
-use quorate_protocols::wire::Signed;
+use quorate_protocols::wire::{Name, Signed};
 
 use super::PartyError;
 use crate::keys::PinnedAuthority;
@@ -18,6 +18,8 @@ pub(super) struct Trusted {
     certificates: Vec<Signed<Enrolled>>,
     /// What the party accepts at least, with the keys of authorities that it accepts.
     pub(super) minima: AcceptancePolicy,
+    /// The only authority that may serve a job under a threshold scheme.
+    pub(super) first: Name,
 }
 
 impl Trusted {
@@ -26,6 +28,7 @@ impl Trusted {
         authorities: Vec<PinnedAuthority>,
         certificates: Vec<Signed<Enrolled>>,
         mut policy: AcceptancePolicy,
+        first: Name,
     ) -> Result<Self, PartyError> {
         let minimums = &mut policy.minima;
         if minimums.accepted.is_empty() {
@@ -34,10 +37,7 @@ impl Trusted {
                 minimums.accepted.push(certificate.peek()?.verify);
             }
         }
-        // A job with fewer authorities than this party trusts would leave out some that protect it.
-        let trusted = u32::try_from(authorities.len()).unwrap_or(u32::MAX);
-        minimums.authorities = minimums.authorities.max(trusted);
-        Ok(Self { authorities, certificates, minima: policy })
+        Ok(Self { authorities, certificates, minima: policy, first })
     }
 
     /// Whether this party is enrolled under these keys of an authority.

@@ -6,6 +6,7 @@ use quorate_protocols::workload::{
 };
 
 use crate::payments::model::{DEPTH, TREES};
+use crate::payments::random_forest::Growth;
 use crate::payments::reference::plaintext::MOST_ROWS;
 
 /// The default limits on queries, besides the total.
@@ -15,6 +16,8 @@ const PER_ACCOUNT: u32 = 1000;
 /// What the creator of a payments training has chosen.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PaymentsRequest {
+    /// Whether it is the paper's forest, instead of the method by accounts.
+    pub is_forest: bool,
     pub trees: Option<u32>,
     pub max_rows: Option<u64>,
     pub max_queries: Option<u64>,
@@ -31,12 +34,14 @@ pub fn plan_payments(
 ) -> PaymentsJobSpec {
     banks.sort_unstable();
     let narrow = |value: u32| u16::try_from(value).unwrap_or(u16::MAX);
+    let own = Growth::standard(0, 0);
+    let (trees, depth) = if request.is_forest { (TREES, DEPTH) } else { (own.trees, own.depth) };
     let spec = PaymentsJobSpec {
         network,
         banks,
         class_bits: 2,
-        trees: narrow(request.trees.unwrap_or(TREES).max(1)),
-        depth: narrow(DEPTH),
+        trees: narrow(request.trees.unwrap_or(trees).max(1)),
+        depth: narrow(depth),
         part_rows: PART_ROWS,
         rows_per_account: if request.has_noise { MOST_ROWS.get() } else { u32::MAX },
         max_rows: request.max_rows.unwrap_or(MAX_PAYMENTS),
@@ -49,5 +54,5 @@ pub fn plan_payments(
         },
         strict: false,
     };
-    spec.keep_forest()
+    if request.is_forest { spec.keep_forest() } else { spec.count_by_accounts() }
 }

@@ -112,13 +112,9 @@ impl Job {
             other => return Err(reject(format!("modulus_bits is {other}; it must be 32 or 64"))),
         };
         authorities.sort_by(|a, b| a.name.cmp(&b.name));
-        if scheme.family == Family::Threshold && authorities.len() > 1 {
-            return Err(reject(format!(
-                "scheme {} supports only one authority, but this aggregator uses {}; create the job \
-                 on an aggregator with one authority",
-                scheme.name,
-                authorities.len()
-            )));
+        // The first authority takes part in every job, so its budgets and its differencing guard see all sums.
+        if scheme.family == Family::Threshold {
+            authorities.truncate(1);
         }
         let threshold = choose_holders(&keys, &workload, scheme, quorum)?;
         let quorum = match (scheme.family, threshold) {

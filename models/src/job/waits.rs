@@ -12,6 +12,7 @@ use super::JobStatus;
 /// Parties without which a job does not begin.
 pub(super) fn needed(manifest: &Manifest) -> u32 {
     match &manifest.workload {
+        Workload::Payments(spec) if spec.only_scores() => manifest.count_scoring_parties(),
         // All that it names make the key.
         Workload::Payments(_) => manifest.max_parties,
         // The floor counts those beside the label holder.

@@ -1,6 +1,6 @@
 //! What a bank finds out about its side of a payment.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::bank::Accounts;
@@ -10,14 +10,25 @@ use unicode_normalization::UnicodeNormalization as _;
 use zeroize::Zeroizing;
 
 use super::record::AccountRow;
+use super::rules::{PaymentRules, strip_fraction};
 use crate::table::code_key;
 use crate::vertical::identify::{CaseRule, Characters, ColumnRule};
 
 /// The least flag that is hard: suspended, and closed.
 pub const HARD_FLAG: u8 = 6;
 
-/// A bank's accounts by their numbers, however those are grouped and cased: its secret.
-pub struct AccountBook(HashMap<String, (u8, Vec<NameForms>)>);
+/// A bank's accounts by their numbers, however those are grouped, cased and padded: its secret.
+pub struct AccountBook {
+    rows: HashMap<String, Vec<Holding>>,
+    rules: PaymentRules,
+}
+
+/// One row of a bank's table.
+struct Holding {
+    number: String,
+    flag: u8,
+    holder: NameForms,
+}
 
 /// What a bank knows about the account at its side of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +37,7 @@ pub enum AccountFinding {
     Known {
         /// The flag.
         flag: u8,
-        /// Whether the name differs in more than case, blanks, punctuation and accents; never so at the
+        /// Whether the name differs in more than case, blanks, punctuation, accents and the order of words; never so at the
         /// payer's side, where no name is written.
         mismatch: bool,
     },
@@ -54,45 +65,57 @@ impl AccountBook {
     /// A book of `rows`. An account with several rows has each of their holders, and their highest flag.
     #[must_use]
     pub fn new(rows: &[AccountRow]) -> Self {
-        let mut accounts: HashMap<String, (u8, Vec<NameForms>)> = HashMap::new();
-        for row in rows {
-            let (flag, holders) = accounts.entry(code_key(&row.account)).or_default();
-            *flag = row.flag.max(*flag);
-            holders.push(NameForms::of(&row.name));
-        }
-        Self(accounts)
+        let holding = |row: &AccountRow| Holding {
+            number: row.account.clone(),
+            flag: row.flag,
+            holder: NameForms::of(&row.name),
+        };
+        Self::index(rows.iter().map(holding), PaymentRules::Current)
     }
 
-    /// Returns a warning if the book lacks most of the requested `accounts`, as another bank's does.
+    fn index(holdings: impl Iterator<Item = Holding>, rules: PaymentRules) -> Self {
+        let mut rows: HashMap<String, Vec<Holding>> = HashMap::new();
+        holdings
+            .for_each(|own| rows.entry(rules.identify_account(&own.number)).or_default().push(own));
+        Self { rows, rules }
+    }
+
+    /// Returns the same book for a training with these `rules`.
     #[doc(hidden)]
-    pub fn doubt<'a>(&self, accounts: impl Iterator<Item = &'a str>) -> Option<String> {
-        let asked = HashSet::<String>::from_iter(accounts.map(code_key));
-        let unknown = asked.iter().filter(|account| !self.0.contains_key(*account)).count();
-        (unknown >= 3 && 2 * unknown > asked.len()).then(|| {
-            format!(
-                "the table lacks {unknown} of {} requested accounts, so their flags are lost; check that it is \
-                 this bank's whole table",
-                asked.len()
-            )
-        })
+    #[must_use]
+    pub fn under(self, rules: PaymentRules) -> Self {
+        if rules == self.rules {
+            self
+        } else {
+            Self::index(self.rows.into_values().flatten(), rules)
+        }
     }
 
     /// What the payer's bank finds.
     #[must_use]
     pub fn ordering(&self, account: &str) -> AccountFinding {
-        self.0.get(&code_key(account)).map_or(AccountFinding::Unknown, |(flag, _)| {
-            AccountFinding::Known { flag: *flag, mismatch: false }
-        })
+        self.find(account, None)
     }
 
     /// What the payee's bank finds.
     #[must_use]
     pub fn beneficiary(&self, account: &str, name: &str) -> AccountFinding {
-        self.0.get(&code_key(account)).map_or(AccountFinding::Unknown, |(flag, holders)| {
-            let payee = NameForms::of(name);
-            let mismatch = !holders.iter().any(|holder| payee.matches(holder));
-            AccountFinding::Known { flag: *flag, mismatch }
-        })
+        self.find(account, Some(&NameForms::of(name)))
+    }
+
+    fn find(&self, number: &str, payee: Option<&NameForms>) -> AccountFinding {
+        let Some(rows) = self.rows.get(&self.rules.identify_account(number)) else {
+            return AccountFinding::Unknown;
+        };
+        // A bank may have both 012 and 12, which only their zeros tell apart.
+        let spell = |number: &str| code_key(strip_fraction(number).unwrap_or(number));
+        let is_exact = |row: &Holding| spell(&row.number) == spell(number);
+        let has_exact =
+            rows.len() > 1 && self.rules == PaymentRules::Current && rows.iter().any(is_exact);
+        let mut rows = rows.iter().filter(|row| !has_exact || is_exact(row));
+        let flag = rows.clone().map(|row| row.flag).max().unwrap_or(0);
+        let is_holder = |payee: &NameForms| rows.any(|row| payee.matches(&row.holder, self.rules));
+        AccountFinding::Known { flag, mismatch: !payee.is_none_or(is_holder) }
     }
 }
 
@@ -106,12 +129,14 @@ impl Accounts for AccountBook {
     }
 
     fn normalise_number(&self, number: &str) -> Zeroizing<String> {
-        Zeroizing::new(code_key(number))
+        Zeroizing::new(self.rules.identify_account(number))
     }
 }
 
 /// A name without what people write differently. Payment messages have only basic Latin letters, in which `ü` is `ue` or `u`.
-struct NameForms([Zeroizing<String>; 2]);
+///
+/// The first two forms keep the order of the words, and the other two sort them.
+pub(super) struct NameForms([Zeroizing<String>; 4]);
 
 /// Letters with their long and short spellings, where those are not just the letter without its accent.
 const LATIN: [(char, [&str; 2]); 13] = [
@@ -131,10 +156,25 @@ const LATIN: [(char, [&str; 2]); 13] = [
 ];
 
 impl NameForms {
-    fn of(name: &str) -> Self {
+    pub(super) fn of(name: &str) -> Self {
+        // An apostrophe or a full stop divides no words: O'Neil, S.A.
+        let words = name.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';' | '-' | '/'));
+        let words = Vec::from_iter(words.map(Self::spell));
+        let join = |form: usize, is_sorted: bool| {
+            let mut words = Vec::from_iter(words.iter().map(|word| word[form].as_str()));
+            if is_sorted {
+                words.sort_unstable();
+            }
+            Zeroizing::new(words.concat())
+        };
+        Self([join(0, false), join(1, false), join(0, true), join(1, true)])
+    }
+
+    /// Returns the long and the short spelling of a word.
+    fn spell(word: &str) -> [Zeroizing<String>; 2] {
         let (case, characters) = (CaseRule::Lower, Characters::Alphanumeric);
-        let plain = ColumnRule { column: String::new(), case, characters }.apply(name);
-        Self([0, 1].map(|form| {
+        let plain = ColumnRule { column: String::new(), case, characters }.apply(word);
+        [0, 1].map(|form| {
             // With enough room it never grows, which would leave copies.
             let mut spelt = Zeroizing::new(String::with_capacity(3 * plain.len()));
             for letter in plain.chars() {
@@ -146,11 +186,17 @@ impl NameForms {
                 }
             }
             spelt
-        }))
+        })
     }
 
-    fn matches(&self, other: &Self) -> bool {
-        self.0.iter().zip(&other.0).any(|(own, other)| own == other)
+    /// Returns a text that is equal for spellings which no bank tells apart.
+    pub(super) fn key(&self) -> &str {
+        &self.0[2]
+    }
+
+    fn matches(&self, other: &Self, rules: PaymentRules) -> bool {
+        let forms = if rules == PaymentRules::Earlier { 2 } else { 4 };
+        self.0.iter().zip(&other.0).take(forms).any(|(own, other)| own == other)
     }
 }
 
@@ -205,12 +251,38 @@ mod tests {
 
     #[test]
     fn a_name_matches_with_and_without_umlauts() {
-        let matches = |one, other| NameForms::of(one).matches(&NameForms::of(other));
+        let matches =
+            |one, other| NameForms::of(one).matches(&NameForms::of(other), PaymentRules::Current);
         for name in ["TUER & GERAET, LODZ, STRASSE", "Tur Gerat Lodz Strasse"] {
             let holder = "Tür & Gerät, Łódź, Straße";
             assert!(matches(name, holder) && matches(holder, name), "{name}");
         }
         assert!(!matches("Tuer", "Tur") && !matches("Tür", "Tor"));
+    }
+
+    #[test]
+    fn numbers_match_by_value_and_names_in_any_order_except_for_an_earlier_forest() {
+        let row = |account: &str, flag| AccountRow {
+            account: account.to_owned(),
+            name: "O'Neil-Müller, Ada".to_owned(),
+            address: String::new(),
+            flag,
+        };
+        let book = || AccountBook::new(&[row("77.0", 6), row("012", 0), row("12", 5)]);
+        let known = |flag, mismatch| AccountFinding::Known { flag, mismatch };
+        let find = |book: AccountBook| {
+            ["0077", "012", "12", "0012"].map(|own| book.beneficiary(own, "ADA ONEIL MUELLER"))
+        };
+        assert_eq!(
+            find(book()),
+            [known(6, false), known(0, false), known(5, false), known(5, false)]
+        );
+        let unknown = AccountFinding::Unknown;
+        assert_eq!(
+            find(book().under(PaymentRules::Earlier)),
+            [unknown, known(0, true), known(5, true), unknown]
+        );
+        assert_eq!(*book().normalise_number("0012"), *book().normalise_number("12.0"));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //!
 //! Averages and counts come from the training days only. A training payment is compared with all
 //! training payments but itself, as a later payment is, so that its own trace does not give it away.
+//! Three columns also count the payer's earlier payments of the same day.
 
 use std::collections::{BTreeSet, HashMap};
 use std::hash::Hash;
@@ -11,7 +12,9 @@ use quorate_protocols::pv4fad::forest::SplitRange;
 use serde::{Deserialize, Serialize};
 
 use super::civil::{DAY_SECONDS, weekday};
+use super::file::spell_as_before;
 use super::record::Payment;
+use super::rules::PaymentRules;
 
 /// Fractional bits of columns.
 pub const FRACTION_BITS: i32 = 12;
@@ -98,6 +101,9 @@ const POOLED_WEIGHT: f64 = 3.0;
 /// Amounts whose logarithms differ by less than this are alike.
 const ALIKE: f64 = 0.2;
 
+/// The latest payments of a payer's day that are searched for alike ones, so that a payroll costs no more than other payments.
+const COMPARED: usize = 256;
+
 /// Counts of keys, less one for a payment that is counted itself.
 #[derive(Clone, Serialize, Deserialize)]
 struct KeyCounts<K: Eq + Hash>(HashMap<K, u32>);
@@ -153,6 +159,7 @@ struct Glance {
     payee: usize,
     banks: (usize, usize),
     currencies: (usize, usize),
+    timestamp: u64,
     day: u64,
     log_eur: f64,
     gap: f64,
@@ -165,31 +172,39 @@ struct Glance {
 /// The columns of `payments`, whose training days are `training`, counted from 1970-01-01.
 #[must_use]
 pub fn columns(payments: &[Payment], training: Days<u64>) -> FeatureMatrix {
-    History::learn(payments, &training).1
+    History::learn(payments, &training, PaymentRules::Current).1
 }
 
 /// Returns what columns need of each payment, and the numbers of the accounts that are not `known`.
 fn glance_at<'a>(
-    payments: &'a [Payment],
-    known: &HashMap<String, usize>,
-    banks: &[String],
+    payments: impl Iterator<Item = &'a Payment>,
+    (known, banks): (&HashMap<String, usize>, &[String]),
     training: &Days<u64>,
-) -> (Vec<Glance>, HashMap<&'a str, usize>) {
+    rules: PaymentRules,
+) -> (Vec<Glance>, HashMap<String, usize>) {
     let mut others = HashMap::new();
-    let mut number = |account: &'a str| {
+    let mut number = |bank: &str, account: &str| {
+        let account = match rules {
+            PaymentRules::Earlier => spell_as_before(account),
+            // Domestic numbers repeat from bank to bank.
+            PaymentRules::Current => {
+                format!("{}/{}", bank.to_lowercase(), rules.identify_account(account))
+            }
+        };
         let next = known.len() + others.len();
-        known.get(account).copied().unwrap_or_else(|| *others.entry(account).or_insert(next))
+        known.get(&account).copied().unwrap_or_else(|| *others.entry(account).or_insert(next))
     };
     let bank = |name: &String| banks.binary_search(name).unwrap_or(banks.len());
-    let glance = |payment: &'a Payment| {
+    let glance = |payment: &Payment| {
         let day = payment.timestamp / DAY_SECONDS;
         let of_day = (payment.timestamp % DAY_SECONDS) as f64 / DAY_SECONDS as f64;
         let log_eur = payment.settled.log_eur();
         Glance {
-            payer: number(&payment.ordering_account),
-            payee: number(&payment.beneficiary_account),
+            payer: number(&payment.sender_bank, &payment.ordering_account),
+            payee: number(&payment.receiver_bank, &payment.beneficiary_account),
             banks: (bank(&payment.sender_bank), bank(&payment.receiver_bank)),
             currencies: (payment.settled.currency.index(), payment.instructed.currency.index()),
+            timestamp: payment.timestamp,
             day,
             log_eur,
             gap: (payment.instructed.log_eur() - log_eur).abs(),
@@ -198,16 +213,17 @@ fn glance_at<'a>(
             training: training.contains(&day),
         }
     };
-    (payments.iter().map(glance).collect(), others)
+    (payments.map(glance).collect(), others)
 }
 
-/// What a file says about each payer's day.
-#[derive(Default)]
+/// What the payer's other payments of the day say about a payment.
+#[derive(Clone, Copy, Default)]
 struct PayerDay {
-    /// The logarithms of the amounts, in ascending order.
-    amounts: Vec<f64>,
-    /// The payments to payees that the training has not seen with this payer.
-    fresh: u32,
+    others: usize,
+    /// The payments to payees that the training has not seen with this payer, this one included.
+    fresh: usize,
+    /// The others with about this amount.
+    alike: usize,
 }
 
 /// What the training days say.
@@ -228,33 +244,100 @@ pub(super) struct History {
 
 impl History {
     /// Returns the history of the `training` days, and the columns of all `payments`.
-    pub(super) fn learn(payments: &[Payment], training: &Days<u64>) -> (Self, FeatureMatrix) {
-        let banks = payments.iter().flat_map(|p| [&p.sender_bank, &p.receiver_bank]);
+    pub(super) fn learn(
+        payments: &[Payment],
+        training: &Days<u64>,
+        rules: PaymentRules,
+    ) -> (Self, FeatureMatrix) {
+        let counts = |p: &&Payment| {
+            rules == PaymentRules::Earlier || training.contains(&(p.timestamp / DAY_SECONDS))
+        };
+        let banks = payments.iter().filter(counts).flat_map(|p| [&p.sender_bank, &p.receiver_bank]);
         let banks = Vec::from_iter(BTreeSet::from_iter(banks).into_iter().cloned());
-        let (glances, accounts) = glance_at(payments, &HashMap::new(), &banks, training);
-        let accounts = accounts.into_iter().map(|(account, number)| (account.to_owned(), number));
-        let history = Self::new(&glances, accounts.collect(), banks);
-        let columns = history.tabulate(&glances);
+        let (glances, accounts) =
+            glance_at(payments.iter(), (&HashMap::new(), &banks), training, rules);
+        let history = Self::new(&glances, accounts, banks);
+        let columns = history.tabulate(&glances, glances.len(), rules);
         (history, columns)
     }
 
-    /// Returns the columns of `payments` that are not part of the history.
-    pub(super) fn describe(&self, payments: &[Payment]) -> FeatureMatrix {
-        self.tabulate(&glance_at(payments, &self.accounts, &self.banks, &(0..0)).0)
+    /// Returns the columns of the first `count` of some `payments`. The others only fill their payers' days.
+    pub(super) fn describe<'a>(
+        &self,
+        payments: impl Iterator<Item = &'a Payment>,
+        count: usize,
+        rules: PaymentRules,
+    ) -> FeatureMatrix {
+        self.tabulate(
+            &glance_at(payments, (&self.accounts, &self.banks), &(0..0), rules).0,
+            count,
+            rules,
+        )
     }
 
-    fn tabulate(&self, glances: &[Glance]) -> FeatureMatrix {
-        let mut days: HashMap<(usize, u64), PayerDay> = HashMap::new();
-        for glance in glances {
-            let day = days.entry((glance.payer, glance.day)).or_default();
-            let itself = f64::from(u8::from(glance.training));
-            day.amounts.push(glance.log_eur);
-            day.fresh += u32::from(self.pairs.without(&(glance.payer, glance.payee), itself) < 0.5);
+    /// Returns the mean and the deviation of the logarithms of the amounts, in euros.
+    pub(super) fn find_usual_amount(&self) -> (f64, f64) {
+        let count = self.all.count.max(1.0);
+        (self.all.sum / count, libm::sqrt(self.all.spread() / count))
+    }
+
+    /// Returns the share of the payments that were instructed in another currency than they were settled in.
+    pub(super) fn find_exchanged_share(&self) -> f64 {
+        let differing =
+            self.currencies.0.iter().filter(|((settled, instructed), _)| settled != instructed);
+        differing.map(|(_, count)| f64::from(*count)).sum::<f64>() / self.all.count.max(1.0)
+    }
+
+    fn list_days(&self, glances: &[Glance], rules: PaymentRules) -> Vec<PayerDay> {
+        let mut order = Vec::from_iter(glances.iter().enumerate());
+        // The amounts order the payments of one second, so that the order of the file does not.
+        order.sort_unstable_by(|(_, a), (_, b)| {
+            (a.payer, a.timestamp)
+                .cmp(&(b.payer, b.timestamp))
+                .then(a.log_eur.total_cmp(&b.log_eur))
+        });
+        let is_fresh = |own: &Glance| {
+            self.pairs.without(&(own.payer, own.payee), u8::from(own.training).into()) < 0.5
+        };
+        let count_fresh =
+            |some: &[(usize, &Glance)]| some.iter().filter(|(_, own)| is_fresh(own)).count();
+        let mut days = vec![PayerDay::default(); glances.len()];
+        for day in order.chunk_by(|(_, a), (_, b)| (a.payer, a.day) == (b.payer, b.day)) {
+            if rules == PaymentRules::Earlier {
+                let (mut amounts, fresh) =
+                    (Vec::from_iter(day.iter().map(|(_, own)| own.log_eur)), count_fresh(day));
+                amounts.sort_by(f64::total_cmp);
+                for (row, own) in day {
+                    let alike = amounts.partition_point(|amount| amount - own.log_eur < ALIKE)
+                        - amounts.partition_point(|amount| amount - own.log_eur <= -ALIKE);
+                    days[*row] = PayerDay { others: day.len() - 1, fresh, alike: alike - 1 };
+                }
+                continue;
+            }
+            let (mut others, mut fresh) = (0usize, 0);
+            // Payments of the same second do not see each other, because a file can be cut between them.
+            for second in day.chunk_by(|(_, a), (_, b)| a.timestamp == b.timestamp) {
+                let latest = &day[others.saturating_sub(COMPARED)..others];
+                for (row, own) in second {
+                    let alike = latest
+                        .iter()
+                        .filter(|(_, other)| (other.log_eur - own.log_eur).abs() < ALIKE);
+                    days[*row] = PayerDay {
+                        others,
+                        fresh: fresh + usize::from(is_fresh(own)),
+                        alike: alike.count(),
+                    };
+                }
+                (others, fresh) = (others + second.len(), fresh + count_fresh(second));
+            }
         }
-        days.values_mut().for_each(|day| day.amounts.sort_by(f64::total_cmp));
-        let mut values = Vec::with_capacity(glances.len() * COLUMNS.len());
-        for glance in glances {
-            values.extend(self.row(glance, &days[&(glance.payer, glance.day)]).map(fixed));
+        days
+    }
+
+    fn tabulate(&self, glances: &[Glance], count: usize, rules: PaymentRules) -> FeatureMatrix {
+        let mut values = Vec::with_capacity(count * COLUMNS.len());
+        for (glance, day) in glances.iter().zip(self.list_days(glances, rules)).take(count) {
+            values.extend(self.row(glance, day).map(fixed));
         }
         let last_bank = self.banks.len().saturating_sub(1).max(1) as f64;
         let range = |(name, low, high, weight): (&str, f64, f64, u32)| {
@@ -298,7 +381,7 @@ impl History {
     }
 
     /// The columns of one payment.
-    fn row(&self, glance: &Glance, today: &PayerDay) -> [f64; COLUMNS.len()] {
+    fn row(&self, glance: &Glance, today: PayerDay) -> [f64; COLUMNS.len()] {
         let own = f64::from(u8::from(glance.training));
         let habit = self.habits.get(&glance.payer).copied().unwrap_or_default();
         let habit = habit.plus(Habit::of(glance), -own);
@@ -317,8 +400,6 @@ impl History {
         let share = |count: f64, of: f64| libm::log((count + 0.5) / (of + 1.0));
         let more = |count: f64| libm::log1p(count.max(0.0));
         let (sender, receiver) = glance.banks;
-        let alike = today.amounts.partition_point(|amount| amount - glance.log_eur < ALIKE)
-            - today.amounts.partition_point(|amount| amount - glance.log_eur <= -ALIKE);
         let differ = glance.currencies.0 != glance.currencies.1;
         [
             glance.log_eur,
@@ -331,15 +412,15 @@ impl History {
             glance.delay as f64,
             weekday(glance.day) as f64,
             more(self.pairs.without(&(glance.payer, glance.payee), own)),
-            more(today.amounts.len() as f64 - 1.0),
+            more(today.others as f64),
             share(self.corridors.without(&glance.banks, own), self.senders.without(&sender, own)),
             share(self.currencies.without(&glance.currencies, own), self.all.count - own),
             more(habit.count),
             more(self.payees.without(&glance.payee, own)),
             sender as f64,
             receiver as f64,
-            more(today.fresh.into()),
-            more(alike as f64 - 1.0),
+            more(today.fresh as f64),
+            more(today.alike as f64),
         ]
     }
 }

@@ -4,7 +4,9 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::wire::encode;
 use serde::Serialize;
 
+use super::exchange::{Rates, StatedAmounts};
 use super::record::Payment;
+use super::rules::strip_fraction;
 use crate::learn::compare::{JointAndOwn, LEAST_ROWS, ModelQuality};
 use crate::table::spreadsheet_text;
 
@@ -19,6 +21,26 @@ pub struct NewPayment {
     pub label: Option<bool>,
     /// The payment, or why it gets no score.
     pub payment: Result<Payment, String>,
+    pub(super) purpose: Purpose,
+    pub(super) stated: Stated,
+}
+
+/// The amounts of a row with a currency that is not built in.
+pub(super) type Stated = Option<Box<StatedAmounts>>;
+
+/// Why a new payment is in the file. Those without a score still inform later ones.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Score,
+    History,
+    BeyondLimit,
+}
+
+impl NewPayment {
+    pub(super) fn of(row: usize, payment: Payment, stated: Stated) -> Self {
+        let (id, purpose) = (payment.message_id.clone(), Purpose::Score);
+        Self { line: None, row: Some(row), id, label: None, payment: Ok(payment), purpose, stated }
+    }
 }
 
 /// All rows of the network's table.
@@ -26,6 +48,10 @@ pub struct NewPayment {
 pub struct PaymentFile {
     pub training: Vec<Payment>,
     pub new: Vec<NewPayment>,
+    /// One for each training payment, unless the file has no table.
+    pub(super) stated: Vec<Stated>,
+    /// Whether the table has no column of instructed amounts.
+    pub(super) lacks_instructed: bool,
 }
 
 impl PaymentFile {
@@ -33,14 +59,48 @@ impl PaymentFile {
     #[must_use]
     pub fn split(mut payments: Vec<Payment>, scored: usize) -> Self {
         let first = payments.len().saturating_sub(scored);
-        let new = (first..).zip(payments.split_off(first)).map(|(row, payment)| NewPayment {
-            line: None,
-            row: Some(row),
-            id: payment.message_id.clone(),
-            label: None,
-            payment: Ok(payment),
+        let new = (first..).zip(payments.split_off(first));
+        let new = new.map(|(row, payment)| NewPayment::of(row, payment, None)).collect();
+        Self { new, training: payments, ..Self::default() }.name_banks()
+    }
+
+    /// Returns the oldest training payments, and the newest `share` of them as a labelled file to score.
+    #[must_use]
+    pub fn hold_out(mut self, share: f64) -> (Self, Self) {
+        self.stated.resize(self.training.len(), None);
+        let mut rows = Vec::from_iter(self.training.into_iter().zip(self.stated));
+        rows.sort_by_key(|(payment, _)| payment.timestamp);
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a share of a count"
+        )]
+        let newest = rows.split_off(rows.len() - (rows.len() as f64 * share) as usize);
+        let new = newest.into_iter().enumerate().map(|(row, (payment, stated))| NewPayment {
+            label: Some(payment.anomalous),
+            ..NewPayment::of(row, payment, stated)
         });
-        Self { new: new.collect(), training: payments }.name_banks()
+        let (training, stated) = rows.into_iter().unzip();
+        (
+            Self { training, stated, ..Self::default() },
+            Self { new: new.collect(), ..Self::default() },
+        )
+    }
+
+    /// Converts the training payments at the rates that they show, so that no other row changes them.
+    pub(super) fn convert_training(&mut self) -> Rates {
+        let rates = Rates::learn(self.stated.iter().flatten().map(AsRef::as_ref));
+        for (payment, stated) in self.training.iter_mut().zip(&self.stated) {
+            stated.iter().for_each(|stated| rates.convert(payment, stated));
+        }
+        rates
+    }
+
+    /// Leaves only the first `most` new payments to be scored.
+    pub fn limit_scores(&mut self, most: usize) {
+        let asked =
+            self.new.iter_mut().filter(|new| new.payment.is_ok() && new.purpose == Purpose::Score);
+        asked.skip(most).for_each(|new| new.purpose = Purpose::BeyondLimit);
     }
 
     /// Spells each bank as its party, so that later files may use other capitals.
@@ -53,8 +113,12 @@ impl PaymentFile {
         self
     }
 
-    /// Returns the new payments that can be read, each with its position in `new`.
-    pub fn list_readable(&self) -> impl Iterator<Item = (usize, &Payment)> {
+    /// Returns the new payments that are to be scored, each with its position in `new`.
+    pub fn list_asked(&self) -> impl Iterator<Item = (usize, &Payment)> {
+        self.list_readable().filter(|(place, _)| self.new[*place].purpose == Purpose::Score)
+    }
+
+    pub(super) fn list_readable(&self) -> impl Iterator<Item = (usize, &Payment)> {
         let all = self.new.iter().enumerate();
         all.filter_map(|(place, new)| Some((place, new.payment.as_ref().ok()?)))
     }
@@ -63,18 +127,24 @@ impl PaymentFile {
     #[must_use]
     pub fn digest(&self) -> Hash {
         let training = self.training.iter().map(|payment| (usize::MAX, payment));
-        training.chain(self.list_readable()).fold(Hash([0; 32]), |before, (place, payment)| {
+        training.chain(self.list_asked()).fold(Hash([0; 32]), |before, (place, payment)| {
             let banks = (&payment.sender_bank, &payment.receiver_bank);
-            let payee = (&payment.beneficiary_account, &payment.beneficiary_name);
+            let payee = (spell_as_before(&payment.beneficiary_account), &payment.beneficiary_name);
             let amounts = [payment.settled, payment.instructed];
             let amounts = amounts.map(|amount| (amount.cents, amount.currency.index()));
             let facts = (payment.timestamp, payment.settlement_date, amounts, payment.anomalous);
-            let row = encode(&(place as u64, banks, &payment.ordering_account, payee, facts));
+            let row = encode(&(
+                place as u64,
+                banks,
+                spell_as_before(&payment.ordering_account),
+                payee,
+                facts,
+            ));
             hash_parts("quorate/pv-file/1", &[&before.0, &row])
         })
     }
 
-    /// Returns a line for each new payment. Only unreadable ones have a note, and none a score.
+    /// Returns a line for each new payment. Those that are not to be scored have a note, and none has a score.
     #[must_use]
     pub fn list_lines(&self) -> Vec<PaymentScore> {
         let line = |new: &NewPayment| PaymentScore {
@@ -84,10 +154,21 @@ impl PaymentFile {
             label: new.label,
             score: None,
             alone: None,
-            note: new.payment.as_ref().err().cloned().unwrap_or_default(),
+            note: match (&new.payment, new.purpose) {
+                (Err(why), _) => why.clone(),
+                (_, Purpose::History) => "the payment is only history".to_owned(),
+                (_, Purpose::BeyondLimit) => "the payment is beyond --score-rows".to_owned(),
+                (_, Purpose::Score) => String::new(),
+            },
+            is_history: new.purpose == Purpose::History,
         };
         self.new.iter().map(line).collect()
     }
+}
+
+/// Returns an account's number as the reader of 0.7.0 gave it, which dropped the point of `123.0`.
+pub(super) fn spell_as_before(number: &str) -> String {
+    if strip_fraction(number).is_some() { number.replace(['.'], "") } else { number.to_owned() }
 }
 
 /// The result for a row that does not train.
@@ -102,6 +183,8 @@ pub struct PaymentScore {
     pub alone: Option<f64>,
     /// Why the payment has no score.
     pub note: String,
+    #[serde(skip)]
+    is_history: bool,
 }
 
 impl PaymentScore {
@@ -126,9 +209,10 @@ impl PaymentScore {
 /// Returns a warning if some `lines` have no score.
 #[must_use]
 pub fn count_unscored(lines: &[PaymentScore]) -> Option<String> {
-    let mut unscored = lines.iter().filter(|line| line.score.is_none());
+    let asked = lines.iter().filter(|line| !line.is_history);
+    let mut unscored = asked.clone().filter(|line| line.score.is_none());
     let first = &unscored.next()?.note;
-    let (count, all) = (1 + unscored.count(), lines.len());
+    let (count, all) = (1 + unscored.count(), asked.count());
     Some(format!(
         "{count} of {all} payments have no score, and their `note` says why. The first: {first}"
     ))

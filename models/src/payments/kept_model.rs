@@ -1,153 +1,67 @@
-//! The network's model in a job that keeps its forest: how it is trained, stored, and applied to later files.
+//! Implements the model that the network keeps: how it is stored, and applied to later files.
 
 use std::collections::HashMap;
-use std::num::NonZeroU32;
 use std::path::Path;
 
-use quorate_protocols::pv4fad::PaymentsParams;
+use quorate_protocols::internal::lift_score;
 use quorate_protocols::pv4fad::forest::{
-    CLASSES, ForestCells, ForestError, ForestSpec, LeafScores, ONE, PaymentsForest, Prior, Totals,
+    CLASSES, ForestError, ForestSpec, LeafScores, ONE, PaymentsForest,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_core::SeedableRng as _;
+use quorate_protocols::rejection::Rejection;
+use quorate_protocols::wire::decode_own;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::PaymentsError;
 use super::bank::AccountBook;
-use super::features::{FeatureMatrix, History};
-use super::file::{PaymentFile, PaymentScore, compare_scores};
-use super::model::{PRIOR_ROWS, Sample, forest_spec, stack};
+use super::exchange::Rates;
+use super::features::History;
+use super::file::{PaymentFile, PaymentScore};
+use super::model::stack;
 use super::random_forest::RandomForest;
 use super::record::Payment;
-use super::reference::plaintext::PlainCounts;
+use super::rules::PaymentRules;
 use crate::learn::LearnError;
-use crate::learn::compare::JointAndOwn;
 use crate::packed_model::{pack_model, read_packed_model};
 
 /// The key `kind` of the file.
 const KIND: &str = "payments";
 
-/// What the network draws its two forests from.
-#[derive(Clone, Copy, Default)]
-pub struct ForestSeeds {
-    pub joint: [u8; 32],
-    pub alone: u64,
-}
+/// The weight of the base rate in the network's own score. A score of exactly 0 would stay 0 whatever the flags.
+const BASE_WEIGHT: f64 = 0.03;
 
-/// What the network computes from its payments before it asks the banks.
-pub struct ForestTraining {
-    pub sample: Sample,
-    /// The columns that the forest splits.
-    pub columns: FeatureMatrix,
-    pub forest: PaymentsForest,
-    history: History,
-    alone: RandomForest,
-}
-
-impl ForestTraining {
-    /// Prepares a training on all `payments`. Only a reference in the clear has `books`.
-    ///
-    /// # Errors
-    /// If the job's forest is too large.
-    pub fn new(
-        payments: &[Payment],
-        books: &HashMap<String, AccountBook>,
-        job: &PaymentsParams,
-        seeds: ForestSeeds,
-    ) -> Result<Self, ForestError> {
-        Self::of_sample(Sample::of_days(payments, books, &(0..u64::MAX)), job, seeds)
-    }
-
-    /// Prepares a training on the first days of `payments`.
-    ///
-    /// # Errors
-    /// As [`ForestTraining::new`].
-    pub fn of_first_days(
-        payments: &[Payment],
-        job: &PaymentsParams,
-        seeds: ForestSeeds,
-    ) -> Result<Self, ForestError> {
-        let days = super::model::find_training_days(payments);
-        Self::of_sample(Sample::of_days(payments, &HashMap::new(), &days), job, seeds)
-    }
-
-    fn of_sample(
-        learnt: (Sample, History),
-        job: &PaymentsParams,
-        seeds: ForestSeeds,
-    ) -> Result<Self, ForestError> {
-        let (sample, history) = learnt;
-        let (alone, scores) = sample.fit_forest(&sample.columns, seeds.alone);
-        let columns = sample.stacked(&scores);
-        let depth = u32::from(job.cells / 2).ilog2();
-        let forest =
-            PaymentsForest::draw(&forest_spec(&columns, job.trees.into(), depth, seeds.joint))?;
-        Ok(Self { sample, columns, forest, history, alone })
-    }
-
-    /// Returns the network's own counts of the training payments that are `counted`.
-    #[must_use]
-    pub fn count(&self, counted: &[bool]) -> Totals {
-        let mut totals = Totals::new(&self.forest);
-        for (row, _) in self.sample.training.iter().zip(counted).filter(|(_, counts)| **counts) {
-            totals.add(&self.forest, self.columns.row(*row), self.sample.labels[*row]);
-        }
-        totals
-    }
-
-    /// Returns the leaves' scores from the opened `counts`, whose noise has the deviation `sigma`.
-    ///
-    /// # Errors
-    /// If the counts are of another forest.
-    pub fn score_leaves(
-        &self,
-        counted: &[bool],
-        counts: &[i64],
-        sigma: Option<f64>,
-    ) -> Result<LeafScores, ForestError> {
-        let cells = ForestCells::opened(&self.forest, counts.to_vec())?;
-        let prior = Prior::new(PRIOR_ROWS, sigma);
-        Ok(LeafScores::new(&self.forest, &self.count(counted), &cells, prior))
-    }
-
-    /// Returns the model of a training on `payments` with these `banks`.
-    #[must_use]
-    pub fn to_model(
-        &self,
-        payments: &[Payment],
-        banks: Vec<String>,
-        leaves: LeafScores,
-    ) -> PaymentsModel {
-        PaymentsModel {
-            banks,
-            schemas: Vec::new(),
-            newest: payments.iter().map(|payment| payment.timestamp).max().unwrap_or(0),
-            history: self.history.clone(),
-            alone: self.alone.clone(),
-            forest: self.forest.spec().clone(),
-            leaves,
-        }
-    }
-}
-
-/// Returns the deviation of the noise in an opened count, to which `shares` banks have added.
-#[must_use]
-pub fn find_count_sigma(job: &PaymentsParams, shares: usize) -> Option<f64> {
-    let parts = shares as f64 / f64::from(job.noise_divisor().max(1));
-    Some(job.sigma()? * libm::sqrt(parts))
-}
+/// The factor between the typical amounts of a file and of the training from which their units probably differ.
+const OTHER_UNIT: f64 = 20.0;
 
 /// What the network knows of a payment's score without the banks.
 #[derive(Clone, Copy)]
 pub struct PaymentRating {
     /// The score of its own model.
     pub alone: f64,
-    /// The forest's score for each class.
-    pub by_class: [u64; CLASSES],
+    /// The joint score for each severity of the payer, and within it for each of the payee.
+    pub by_pair: [u64; CLASSES * CLASSES],
 }
 
-/// A trained forest, with all that the network needs to score later payments.
+/// Returns the scores of a forest for each pair of severities, which are those of the greater one.
+#[must_use]
+pub fn spread_classes(by_class: [u64; CLASSES]) -> [u64; CLASSES * CLASSES] {
+    std::array::from_fn(|pair| by_class[(pair / CLASSES).max(pair % CLASSES)])
+}
+
+/// How the banks' severities change a score.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Scorer {
+    Forest {
+        forest: ForestSpec,
+        leaves: LeafScores,
+    },
+    /// The lift of each severity of a payer, and of a payee.
+    Accounts {
+        base_rate: f64,
+        lifts: [[f64; CLASSES]; 2],
+    },
+}
+
+/// A trained model, with all that the network needs to score later payments.
 ///
 /// # Security
 /// It holds the training's account numbers, and who has paid whom.
@@ -158,31 +72,147 @@ pub struct PaymentsModel {
     /// The text of the network's schema file and of each bank's, if `quorate train` was given any.
     pub schemas: Vec<String>,
     /// The time of the newest training payment.
-    newest: u64,
-    history: History,
-    alone: RandomForest,
-    forest: ForestSpec,
-    leaves: LeafScores,
+    pub(super) newest: u64,
+    pub(super) history: History,
+    pub(super) alone: RandomForest,
+    pub rules: PaymentRules,
+    pub(super) rates: Rates,
+    pub(super) scorer: Scorer,
 }
 
+/// The fields of a model of 0.7.0.
+type EarlierModel = (Vec<String>, Vec<String>, u64, History, RandomForest, ForestSpec, LeafScores);
+
 impl PaymentsModel {
-    /// Returns the rating of each new payment of a `file`, unless it is unreadable.
+    /// The format that this version writes. 0.7.0 wrote format 1.
+    pub const FORMAT: u32 = 2;
+
+    /// Decodes a model of either format.
+    ///
+    /// # Errors
+    /// If it is damaged.
+    pub fn decode(format: u32, packed: &[u8]) -> Result<Self, Rejection> {
+        if format != 1 {
+            return decode_own(packed);
+        }
+        let (banks, schemas, newest, history, alone, forest, leaves): EarlierModel =
+            decode_own(packed)?;
+        let (rules, rates, scorer) =
+            (PaymentRules::Earlier, Rates::default(), Scorer::Forest { forest, leaves });
+        Ok(Self { banks, schemas, newest, history, alone, rules, rates, scorer })
+    }
+
+    /// Returns the new payments of a `file` that inform a score, with their positions, at the model's rates.
+    fn convert(&self, file: &PaymentFile) -> Vec<(usize, Payment)> {
+        if self.rules == PaymentRules::Earlier {
+            return file.list_asked().map(|(place, payment)| (place, payment.clone())).collect();
+        }
+        let convert = |(place, payment): (usize, &Payment)| {
+            let mut payment = payment.clone();
+            file.new[place]
+                .stated
+                .iter()
+                .for_each(|stated| self.rates.convert(&mut payment, stated));
+            (place, payment)
+        };
+        file.list_readable().map(convert).collect()
+    }
+
+    /// Returns the rating of each new payment of a `file` that is to be scored.
     ///
     /// # Errors
     /// If the model is damaged.
     pub fn rate(&self, file: &PaymentFile) -> Result<Vec<Option<PaymentRating>>, ForestError> {
-        let forest = PaymentsForest::draw(&self.forest)?;
-        let (places, payments): (Vec<usize>, Vec<Payment>) =
-            file.list_readable().map(|(place, payment)| (place, payment.clone())).unzip();
-        let columns = self.history.describe(&payments);
-        let alone = Vec::from_iter((0..places.len()).map(|row| self.alone.score(columns.row(row))));
-        let columns = stack(&columns, &alone);
         let mut ratings = vec![None; file.new.len()];
-        for (row, (place, alone)) in places.into_iter().zip(alone).enumerate() {
-            let by_class = self.leaves.of(&forest, columns.row(row));
-            ratings[place] = Some(PaymentRating { alone, by_class });
+        if file.list_asked().next().is_none() {
+            return Ok(ratings);
         }
+        let new = self.convert(file);
+        let labelled = file.training.iter().filter(|_| self.rules == PaymentRules::Current);
+        let all = new.iter().map(|(_, payment)| payment).chain(labelled);
+        let columns = self.history.describe(all, new.len(), self.rules);
+        let alone = Vec::from_iter((0..new.len()).map(|row| self.alone.score(columns.row(row))));
+        let rated: Vec<PaymentRating> = match &self.scorer {
+            Scorer::Forest { forest, leaves } => {
+                let (forest, columns) = (PaymentsForest::draw(forest)?, stack(&columns, &alone));
+                let by_pair = |row| spread_classes(leaves.of(&forest, columns.row(row)));
+                alone
+                    .iter()
+                    .enumerate()
+                    .map(|(row, &alone)| PaymentRating { alone, by_pair: by_pair(row) })
+                    .collect()
+            }
+            Scorer::Accounts { base_rate, lifts: [payer, payee] } => {
+                let rate = |own: f64| {
+                    #[expect(
+                        clippy::cast_possible_truncation,
+                        clippy::cast_sign_loss,
+                        reason = "from 0 to 2^32"
+                    )]
+                    let own = ((own + BASE_WEIGHT * (base_rate - own)) * ONE as f64) as u64;
+                    let lifted = |pair: usize| {
+                        lift_score(own, payer[pair / CLASSES] * payee[pair % CLASSES])
+                    };
+                    PaymentRating {
+                        alone: own as f64 / ONE as f64,
+                        by_pair: std::array::from_fn(lifted),
+                    }
+                };
+                alone.into_iter().map(rate).collect()
+            }
+        };
+        let rated = HashMap::<_, _>::from_iter(new.iter().map(|(place, _)| *place).zip(rated));
+        file.list_asked().for_each(|(place, _)| ratings[place] = rated.get(&place).copied());
         Ok(ratings)
+    }
+
+    /// Returns a warning if the model is from an earlier version.
+    #[must_use]
+    pub fn warn_of_age(&self) -> Option<&'static str> {
+        (self.rules == PaymentRules::Earlier).then_some(
+            "this forest is from before 0.8.0, so its scores use the payer's later payments of the day, and it can miss \
+             the flags of payees; it needs a new training",
+        )
+    }
+
+    /// Returns what the network should know before it trusts the scores of a `file`.
+    #[must_use]
+    pub fn list_warnings(&self, file: &PaymentFile) -> Vec<String> {
+        let stated = || {
+            file.stated
+                .iter()
+                .chain(file.new.iter().map(|new| &new.stated))
+                .flatten()
+                .map(AsRef::as_ref)
+        };
+        let rates =
+            if self.rules == PaymentRules::Earlier { &Rates::learn(stated()) } else { &self.rates };
+        let mut warnings = Vec::from_iter(rates.warn_of_unknown(stated()));
+        let (new, (usual, deviation)) = (self.convert(file), self.history.find_usual_amount());
+        let doubt = |column: &str, amount: fn(&Payment) -> f64| {
+            let mut logs = Vec::from_iter(new.iter().map(|(_, payment)| amount(payment) - usual));
+            logs.sort_by(f64::total_cmp);
+            let median = *logs.get(logs.len() / 2)?;
+            let chance = 5.0 * deviation / libm::sqrt(logs.len() as f64);
+            let way = if median > 0.0 { "higher" } else { "lower" };
+            (median.abs() > libm::log(OTHER_UNIT).max(chance)).then(|| {
+                format!(
+                    "{column} is typically {:.0} times {way} than in the training, so the scores may be wrong; give \
+                     another unit in a schema file, such as units.{column} = 0.01 for cents",
+                    libm::exp(median.abs())
+                )
+            })
+        };
+        warnings.extend(doubt("settlement_amount", |payment| payment.settled.log_eur()));
+        if !file.lacks_instructed {
+            warnings.extend(doubt("instructed_amount", |payment| payment.instructed.log_eur()));
+        } else if self.history.find_exchanged_share() > 0.0 {
+            warnings.push(
+                "the table has no column instructed_amount, although the training's payments exchanged currencies; add \
+                 it, or rename it in a schema file".to_owned(),
+            );
+        }
+        warnings
     }
 
     /// Returns whether a payment is no newer than the training's.
@@ -191,7 +221,7 @@ impl PaymentsModel {
         payment.timestamp <= self.newest
     }
 
-    /// Scores a `file` on a machine that has the banks' `books`.
+    /// Scores a `file` on a machine that has the banks' `books`, which must follow the model's rules.
     ///
     /// # Errors
     /// As [`PaymentsModel::rate`].
@@ -201,7 +231,7 @@ impl PaymentsModel {
         books: &HashMap<String, AccountBook>,
     ) -> Result<Vec<PaymentScore>, ForestError> {
         let (mut lines, ratings) = (file.list_lines(), self.rate(file)?);
-        for (place, payment) in file.list_readable() {
+        for (place, payment) in file.list_asked() {
             let banks = books.get(&payment.sender_bank).zip(books.get(&payment.receiver_bank));
             let (Some((ordering, beneficiary)), Some(rating)) = (banks, ratings[place]) else {
                 "a bank's accounts are missing".clone_into(&mut lines[place].note);
@@ -210,8 +240,8 @@ impl PaymentsModel {
             let payer = ordering.ordering(&payment.ordering_account);
             let payee =
                 beneficiary.beneficiary(&payment.beneficiary_account, &payment.beneficiary_name);
-            let class = payer.severity().max(payee.severity()).class();
-            lines[place].score = Some(rating.by_class[class] as f64 / ONE as f64);
+            let pair = payer.severity().class() * CLASSES + payee.severity().class();
+            lines[place].score = Some(rating.by_pair[pair] as f64 / ONE as f64);
             lines[place].alone = Some(rating.alone);
         }
         Ok(lines)
@@ -220,8 +250,20 @@ impl PaymentsModel {
     /// Returns the content of the model's file.
     #[must_use]
     pub fn to_json(&self) -> Value {
-        let ForestSpec { trees, depth, .. } = self.forest;
-        pack_model(KIND, self, json!({ "banks": self.banks, "trees": trees, "depth": depth }))
+        let mut described = match &self.scorer {
+            Scorer::Forest { forest, .. } => {
+                json!({ "model": "forest", "trees": forest.trees, "depth": forest.depth })
+            }
+            Scorer::Accounts { lifts, .. } => {
+                let [payer, payee] = lifts.map(
+                    |[clean, soft, hard]| json!({ "clean": clean, "soft": soft, "hard": hard }),
+                );
+                let (trees, depth) = self.alone.measure();
+                json!({ "model": "accounts", "trees": trees, "depth": depth, "lifts": { "payer": payer, "payee": payee } })
+            }
+        };
+        described["banks"] = json!(self.banks);
+        pack_model((KIND, Self::FORMAT), self, described)
     }
 
     /// Reads a model file, unless it is of another kind.
@@ -229,43 +271,12 @@ impl PaymentsModel {
     /// # Errors
     /// [`LearnError::Data`] if it is damaged, or of a later version.
     pub fn read(path: &Path) -> Result<Option<Self>, LearnError> {
-        read_packed_model(path, KIND, |model: &Self| model.forest.check().is_ok())
+        let is_whole = |model: &Self| match &model.scorer {
+            Scorer::Forest { forest, .. } => forest.check().is_ok(),
+            Scorer::Accounts { .. } => true,
+        };
+        read_packed_model(path, (KIND, Self::FORMAT), |format, packed| {
+            Self::decode(format, packed).ok().filter(is_whole)
+        })
     }
-}
-
-/// Trains the `job` in the clear, with simulated noise, but without the newest `share` of the payments.
-/// Compares that forest with the network's own model on those.
-///
-/// # Errors
-/// If the job's forest or noise is too large.
-pub fn compare_in_clear(
-    mut payments: Vec<Payment>,
-    books: &HashMap<String, AccountBook>,
-    job: &PaymentsParams,
-    share: f64,
-) -> Result<Option<JointAndOwn>, PaymentsError> {
-    let fault = |error: &dyn std::fmt::Display| PaymentsError::Setting(error.to_string());
-    payments.sort_by_key(|payment| payment.timestamp);
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "a share of a count"
-    )]
-    let newest = (payments.len() as f64 * share) as usize;
-    let mut file = PaymentFile::split(payments, newest);
-    for new in &mut file.new {
-        new.label = new.payment.as_ref().ok().map(|payment| payment.anomalous);
-    }
-    let seeds = ForestSeeds::default();
-    let training = ForestTraining::new(&file.training, books, job, seeds).map_err(|e| fault(&e))?;
-    let ForestTraining { sample, columns, forest, .. } = &training;
-    let (order, most) = (sample.asked(seeds.joint), NonZeroU32::new(job.rows_per_account));
-    let mut counts =
-        PlainCounts::new(forest.spec(), sample, columns, &order, most).map_err(|e| fault(&e))?;
-    if let Some(sigma) = find_count_sigma(job, job.holders as usize) {
-        let noisy = counts.with_noise(sigma, &mut ChaCha20Rng::from_seed([1; 32]));
-        counts = noisy.map_err(|e| fault(&e))?;
-    }
-    let model = training.to_model(&file.training, Vec::new(), counts.scores());
-    Ok(compare_scores(&model.score_in_clear(&file, books).map_err(|e| fault(&e))?))
 }

@@ -6,21 +6,29 @@
 //! and what the network makes of its payments. Synthetic payments, and the same in the clear, are for
 //! demonstrations and tests.
 
+mod account_rows;
 pub mod bank;
 mod binned;
 pub mod civil;
+mod exchange;
 pub mod features;
 pub(crate) mod file;
 pub(crate) mod kept_model;
+mod mapping;
+pub(crate) mod matches;
 pub mod model;
 pub mod money;
 pub mod random_forest;
 pub(crate) mod reader;
 pub mod record;
 pub mod reference;
+pub(crate) mod rules;
 pub mod synthetic;
 #[cfg(test)]
 mod tests;
+pub(crate) mod training;
+#[cfg(test)]
+mod training_tests;
 
 pub use random_forest as grove;
 pub use reference::{boosted, plaintext as twin, replay};
@@ -68,7 +76,7 @@ pub enum PaymentsError {
     Table(#[from] crate::learn::LearnError),
     /// A table does not have the columns of its kind.
     #[error(
-        "{path} has the columns {found}, not {expected}; map other names in a schema file, as in \
+        "{path} lacks {expected}, and has the columns {found}; map other names in a schema file, as in \
          rename.iban = \"account\""
     )]
     Columns {
@@ -76,7 +84,7 @@ pub enum PaymentsError {
         path: String,
         /// The columns it has.
         found: String,
-        /// The columns it should have.
+        /// The columns that it lacks.
         expected: String,
     },
     /// A value is not one of its column.

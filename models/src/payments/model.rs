@@ -12,6 +12,7 @@ use super::civil::DAY_SECONDS;
 use super::features::{FeatureMatrix, History, fixed};
 use super::random_forest::{self, Growth, RandomForest};
 use super::record::Payment;
+use super::rules::PaymentRules;
 
 /// Days that the forest is trained on, from the first; later payments test it.
 pub const TRAINING_DAYS: u32 = 21;
@@ -57,7 +58,7 @@ impl Sample {
     /// payment at a bank without book is unknown.
     #[must_use]
     pub fn new(payments: &[Payment], books: &HashMap<String, AccountBook>) -> Self {
-        Self::of_days(payments, books, &find_training_days(payments)).0
+        Self::of_days(payments, books, &find_training_days(payments), PaymentRules::Current).0
     }
 
     /// Returns the sample whose `training` days are these, and their history.
@@ -65,10 +66,15 @@ impl Sample {
         payments: &[Payment],
         books: &HashMap<String, AccountBook>,
         training: &Range<u64>,
+        rules: PaymentRules,
     ) -> (Self, History) {
         let day = |payment: &Payment| payment.timestamp / DAY_SECONDS;
-        let mut accounts: HashMap<&str, u32> = HashMap::new();
-        let mut number = |account| {
+        let mut accounts: HashMap<(&str, String), u32> = HashMap::new();
+        let mut number = |bank, account: &str| {
+            let account = (
+                if rules == PaymentRules::Earlier { "" } else { bank },
+                rules.identify_account(account),
+            );
             let next = u32::try_from(accounts.len()).unwrap_or(u32::MAX);
             *accounts.entry(account).or_insert(next)
         };
@@ -82,12 +88,15 @@ impl Sample {
                 account,
                 finding: finding.unwrap_or(AccountFinding::Unknown),
             };
-            [side(number(&**payer), ordering), side(number(&**payee), beneficiary)]
+            [
+                side(number(&*payment.sender_bank, payer), ordering),
+                side(number(&*payment.receiver_bank, payee), beneficiary),
+            ]
         });
         let sides = sides.collect();
         let (early, late) =
             (0..payments.len()).partition(|row| training.contains(&day(&payments[*row])));
-        let (history, columns) = History::learn(payments, training);
+        let (history, columns) = History::learn(payments, training, rules);
         let labels = payments.iter().map(|payment| payment.anomalous).collect();
         (Self { columns, labels, sides, training: early, test: late }, history)
     }
@@ -104,9 +113,12 @@ impl Sample {
         columns: &FeatureMatrix,
         seed: u64,
     ) -> (RandomForest, Vec<f64>) {
-        let payers: Vec<u64> = self.sides.iter().map(|sides| sides[0].account.into()).collect();
         let growth = Growth::standard(columns.ranges.len(), seed);
-        random_forest::fit(columns, &self.labels, &payers, &self.training, growth)
+        random_forest::fit(columns, &self.labels, &self.list_payers(), &self.training, growth)
+    }
+
+    pub(super) fn list_payers(&self) -> Vec<u64> {
+        self.sides.iter().map(|sides| sides[0].account.into()).collect()
     }
 
     /// The network's columns and the log-odds of its own model's scores.

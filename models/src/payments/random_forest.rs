@@ -47,6 +47,20 @@ struct RandomForestNode {
 pub(super) struct RandomForest(Vec<Vec<RandomForestNode>>);
 
 impl RandomForest {
+    /// Returns the number of trees, and the most splits above a leaf.
+    pub(super) fn measure(&self) -> (usize, u32) {
+        let depth = |tree: &Vec<RandomForestNode>| {
+            let mut depths = vec![0; tree.len()];
+            for (at, node) in tree.iter().enumerate() {
+                let (below, first) =
+                    (depths[at] + 1, node.split.map_or(tree.len(), |split| split.2));
+                depths.iter_mut().skip(first).take(2).for_each(|depth| *depth = below);
+            }
+            depths.into_iter().max()
+        };
+        (self.0.len(), self.0.iter().filter_map(depth).max().unwrap_or(0))
+    }
+
     /// Returns the score of a row that no tree has seen.
     pub(super) fn score(&self, row: &[i32]) -> f64 {
         self.0.iter().map(|tree| find_share(tree, row)).sum::<f64>() / self.0.len().max(1) as f64
@@ -90,41 +104,50 @@ pub(super) fn fit(
     training: &[usize],
     growth: Growth,
 ) -> (RandomForest, Vec<f64>) {
-    let mut trees = Vec::new();
-    let binned = BinnedColumn::all(columns, training);
     let rows = columns.rows();
     let mut in_training = vec![false; rows];
     training.iter().for_each(|row| in_training[*row] = true);
     let (mut sums, mut counts) = (vec![0.0; rows], vec![0u32; rows]);
-    let mut rng = ChaCha20Rng::from_seed({
-        let mut seed = [0x47; 32];
-        seed[..8].copy_from_slice(&growth.seed.to_be_bytes());
-        seed
-    });
-    for _ in 0..growth.trees {
-        let salt = rng.next_u64();
-        let weight = |row: usize| poisson(mix(groups[row] ^ salt));
-        let drawn: Vec<(u32, u32)> = training
-            .iter()
-            .filter_map(|row| {
-                let weight = weight(*row);
-                (weight > 0).then_some((u32::try_from(*row).unwrap_or(0), weight))
-            })
-            .collect();
-        let tree = grow(&binned, labels, drawn, growth, &mut rng);
-        for row in 0..rows {
-            if !in_training[row] || weight(row) == 0 {
-                sums[row] += find_share(&tree, columns.row(row));
-                counts[row] += 1;
-            }
+    let (forest, salts) = grow_forest(columns, labels, groups, training, growth);
+    for (tree, salt) in forest.0.iter().zip(salts) {
+        for row in
+            (0..rows).filter(|row| !in_training[*row] || poisson(mix(groups[*row] ^ salt)) == 0)
+        {
+            sums[row] += find_share(tree, columns.row(row));
+            counts[row] += 1;
         }
-        trees.push(tree);
     }
     let anomalous = training.iter().filter(|row| labels[**row]).count();
     let overall = anomalous as f64 / training.len().max(1) as f64;
     let mean =
         |(sum, count): (&f64, &u32)| if *count == 0 { overall } else { sum / f64::from(*count) };
-    (RandomForest(trees), sums.iter().zip(&counts).map(mean).collect())
+    (forest, sums.iter().zip(&counts).map(mean).collect())
+}
+
+/// Returns the forest, and the salt from which each tree has drawn its groups.
+pub(super) fn grow_forest(
+    columns: &FeatureMatrix,
+    labels: &[bool],
+    groups: &[u64],
+    training: &[usize],
+    growth: Growth,
+) -> (RandomForest, Vec<u64>) {
+    let binned = BinnedColumn::all(columns, training);
+    let mut rng = ChaCha20Rng::from_seed({
+        let mut seed = [0x47; 32];
+        seed[..8].copy_from_slice(&growth.seed.to_be_bytes());
+        seed
+    });
+    let tree = |_| {
+        let salt = rng.next_u64();
+        let drawn = training.iter().filter_map(|row| {
+            let weight = poisson(mix(groups[*row] ^ salt));
+            (weight > 0).then_some((u32::try_from(*row).unwrap_or(0), weight))
+        });
+        (grow(&binned, labels, drawn.collect(), growth, &mut rng), salt)
+    };
+    let (trees, salts) = (0..growth.trees).map(tree).unzip();
+    (RandomForest(trees), salts)
 }
 
 /// The finalizer of SplitMix64.

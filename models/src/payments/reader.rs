@@ -6,16 +6,22 @@ use quorate_protocols::pv4fad::messages::{MAX_ACCOUNT_BYTES, MAX_NAME_BYTES};
 use quorate_protocols::wire::Name;
 
 use super::civil::{DAY_SECONDS, format_date};
-use super::file::{NewPayment, PaymentFile};
+use super::exchange::{Rates, StatedAmounts, is_other_currency};
+use super::file::{NewPayment, PaymentFile, Purpose, Stated};
 use super::model::TRAINING_DAYS;
 use super::money::{Amount, Currency};
-use super::record::{ACCOUNT_COLUMNS, AccountRow, NETWORK_COLUMNS, Payment};
+use super::record::{ACCOUNT_COLUMNS, AccountRow, HISTORY_COLUMN, NETWORK_COLUMNS, Payment};
+use super::rules::strip_fraction;
 use super::{PaymentsError, bank_name};
 use crate::learn::LearnError;
 use crate::table::{
     Cell, ColumnNumbers, Dates, LevelIndex, OwnColumns, ReadOptions, Reading, Stamp, Table,
     TableOrigin, code_key, name_key, number,
 };
+
+/// The columns that a table may lack or leave empty. Only a training needs labels.
+const OPTIONAL: [&str; 5] =
+    ["message_id", "instructed_currency", "instructed_amount", HISTORY_COLUMN, "address"];
 
 /// Each row of a table, or why it is unfit, and what the table's owner should know.
 pub(super) struct ParsedRows<T> {
@@ -101,30 +107,52 @@ impl PaymentsSource<'_> {
         banks: &[Name],
         trains: bool,
     ) -> Result<(PaymentFile, Vec<String>), PaymentsError> {
-        let (required, label) = NETWORK_COLUMNS.split_at(if trains { 13 } else { 12 });
-        let read = |source: PaymentsSource<'_>| NamedColumns::read(source, required, label);
-        let rows = self.leniently(required, read)?;
+        let columns = &NETWORK_COLUMNS[..if trains { 13 } else { 12 }];
+        let rows = self.leniently(columns, |source| NamedColumns::read_network(source, trains))?;
         let (parsed, mut notes) = rows.parse_payments(Some(banks), trains)?;
         notes.extend(rows.describe_repeats());
-        let (mut file, mut faults) = (PaymentFile::default(), Vec::new());
+        let lacks_instructed = rows.place(11) == usize::MAX;
+        let (mut file, mut faults) =
+            (PaymentFile { lacks_instructed, ..PaymentFile::default() }, Vec::new());
+        let unfit = |line, row, id, why| NewPayment {
+            line,
+            row,
+            id,
+            label: None,
+            payment: Err(why),
+            purpose: Purpose::Score,
+            stated: None,
+        };
+        // Earlier forests take their rates from the whole file. Current ones convert again.
+        let rates = Rates::learn(parsed.iter().flatten().filter_map(|own| own.stated.as_deref()));
         for (row, parsed) in parsed.into_iter().enumerate() {
-            let (payment, label) = match parsed {
-                Ok((payment, true)) if trains => {
+            let line = Some(rows.table.line(row));
+            match parsed.map(|parsed| parsed.convert(&rates)) {
+                Ok(ParsedPayment { payment, has_label: true, purpose: Purpose::Score, stated })
+                    if trains =>
+                {
                     file.training.push(payment);
-                    continue;
+                    file.stated.push(stated);
                 }
-                Ok((payment, has_label)) => {
+                Ok(ParsedPayment { payment, has_label, purpose, stated }) => {
                     let label = has_label.then_some(payment.anomalous);
-                    (Ok(payment), label)
+                    file.new.push(NewPayment {
+                        line,
+                        label,
+                        purpose,
+                        ..NewPayment::of(row, payment, stated)
+                    });
                 }
                 Err(fault) => {
-                    let why = fault.to_string();
+                    file.new.push(unfit(
+                        line,
+                        Some(row),
+                        rows.text(row, 0).to_owned(),
+                        fault.to_string(),
+                    ));
                     faults.push(fault);
-                    (Err(why), None)
                 }
-            };
-            let (line, id) = (Some(rows.table.line(row)), rows.text(row, 0).to_owned());
-            file.new.push(NewPayment { line, row: Some(row), id, label, payment });
+            }
         }
         let (count, all) = (faults.len(), rows.table.rows());
         match faults.into_iter().next() {
@@ -135,14 +163,7 @@ impl PaymentsSource<'_> {
             None => {}
         }
         for (line, why) in &rows.table.unread {
-            let payment = Err(why.clone());
-            file.new.push(NewPayment {
-                line: *line,
-                row: None,
-                id: String::new(),
-                label: None,
-                payment,
-            });
+            file.new.push(unfit(*line, None, String::new(), why.clone()));
         }
         file.new.sort_by_key(|new| new.line);
         let cases = file.training.iter().filter(|payment| payment.anomalous).count();
@@ -164,7 +185,8 @@ impl PaymentsSource<'_> {
         parse: impl Fn(PaymentsSource<'_>) -> Result<T, PaymentsError>,
     ) -> Result<T, PaymentsError> {
         parse(self).or_else(|refused| {
-            let names = columns.iter().map(|name| self.mapping.name_in_table(name));
+            let required = columns.iter().filter(|name| !OPTIONAL.contains(name));
+            let names = required.map(|name| self.mapping.name_in_table(name));
             let options = &self.options.clone().expecting(Reading::ByRow, names);
             parse(PaymentsSource { options, ..self }).map_err(|_| refused)
         })
@@ -178,46 +200,54 @@ struct NamedColumns {
 }
 
 impl NamedColumns {
-    /// Reads a table that must have the `columns`, and may have the `optional` ones after them.
+    fn read_network(source: PaymentsSource<'_>, trains: bool) -> Result<Self, PaymentsError> {
+        let columns = [&NETWORK_COLUMNS[..], &[HISTORY_COLUMN]].concat();
+        Self::read(source, &columns, if trains { &[] } else { &["label"] })
+    }
+
+    /// Reads the `columns` of a table. It may lack those that are [`OPTIONAL`], and the `optional` ones.
     fn read(
         source: PaymentsSource<'_>,
         columns: &[&str],
         optional: &[&str],
     ) -> Result<Self, PaymentsError> {
         let PaymentsSource { origin, options, mapping } = source;
-        let all = || columns.iter().chain(optional).copied();
+        let all = || columns.iter().copied();
         // Numbers of accounts and messages are no amounts, however they look.
         let texts = all().filter(|name| !name.ends_with("amount"));
         let texts = texts.flat_map(|name| [name, mapping.name_in_table(name)]).map(str::to_owned);
         let mut table =
             origin.read(&options.clone().using(all(), mapping).keeping(&Vec::from_iter(texts)))?;
-        // One schema file can serve the network and the banks.
-        let is_here = |column: &str| {
-            let has = |name: &str| table.position(name).is_ok();
-            let is_supplied = has(column) || has(mapping.name_in_table(column));
-            is_supplied && all().any(|name| name_key(name) == name_key(column))
+        let mut needed = mapping.for_table(&table);
+        let supplies = |column: &str| table.position(needed.name_in_table(column)).is_ok();
+        let supplied = Vec::from_iter(all().filter(|column| supplies(column)));
+        // A mistyped `rename` must not pass as a column that is left out.
+        let is_needed = |name: &str| {
+            let is_renamed = mapping.name_in_table(name) != name && name != "address";
+            !optional.contains(&name) && (is_renamed || !OPTIONAL.contains(&name))
         };
-        let mut mapping = mapping.for_table(&table);
-        mapping.rename.retain(|_, column| is_here(column));
-        mapping.values.retain(|column, _| is_here(column));
-        mapping.units.retain(|column, _| is_here(column));
-        table.adapt(&mapping)?;
-        let places = columns.iter().map(|name| table.position(name));
-        let places = places.collect::<Result<Vec<usize>, _>>();
-        let mut places = places.map_err(|_| PaymentsError::Columns {
-            path: origin.to_string(),
-            found: table.header().join(", "),
-            expected: columns.join(", "),
-        })?;
-        for (name, place) in columns.iter().zip(&places) {
+        let missing = all().filter(|name| is_needed(name) && !supplied.contains(name));
+        let missing = Vec::from_iter(missing.map(|name| mapping.name_in_table(name)));
+        if !missing.is_empty() {
+            let (path, found) = (origin.to_string(), table.header().join(", "));
+            return Err(PaymentsError::Columns { path, found, expected: missing.join(", ") });
+        }
+        // One schema file can serve the network and the banks.
+        let is_here = |column: &str| supplied.iter().any(|name| name_key(name) == name_key(column));
+        needed.rename.retain(|_, column| is_here(column));
+        needed.values.retain(|column, _| is_here(column));
+        needed.units.retain(|column, _| is_here(column));
+        table.adapt(&needed)?;
+        let places = Vec::from_iter(all().map(|name| table.position(name).unwrap_or(usize::MAX)));
+        for (name, place) in all().zip(&places).filter(|(name, _)| {
+            !optional.contains(name) && !OPTIONAL.contains(name) && *name != "flag"
+        }) {
             let shown = table.evidence(*place);
-            let is_optional = *name == "address" || name.starts_with("instructed");
-            if shown.numbers + shown.others == 0 && !is_optional {
+            if shown.numbers + shown.others == 0 {
                 let why = format!("{origin}: column {name} is empty; fill it in");
                 return Err(LearnError::Data(why).into());
             }
         }
-        places.extend(optional.iter().map(|name| table.position(name).unwrap_or(usize::MAX)));
         Ok(Self { table, places })
     }
 
@@ -226,20 +256,20 @@ impl NamedColumns {
         &self,
         banks: Option<&[Name]>,
         trains: bool,
-    ) -> Result<(Vec<ParsedPayment>, Vec<String>), PaymentsError> {
+    ) -> Result<(Vec<ParsedRow>, Vec<String>), PaymentsError> {
         let table = &self.table;
-        let mut columns = PaymentColumns {
+        let instructed = (self.place(11) != usize::MAX).then(|| table.numbers(self.place(11)));
+        let columns = PaymentColumns {
             times: table.dates(self.place(1))?,
             settlement_dates: table.dates(self.place(7))?,
-            amounts: [table.numbers(self.place(9))?, table.numbers(self.place(11))?],
-            rates: BTreeMap::new(),
+            settled: table.numbers(self.place(9))?,
+            instructed: instructed.transpose()?,
             truths: LevelIndex::new(&["0", "1"].map(str::to_owned)),
             rows: self,
             banks,
             trains,
         };
-        let notes = table.notes().iter().cloned().chain(columns.find_rates()).collect();
-        Ok(((0..table.rows()).map(|row| columns.payment(row)).collect(), notes))
+        Ok(((0..table.rows()).map(|row| columns.payment(row)).collect(), table.notes().to_vec()))
     }
 
     /// Returns a note if payments repeat an id. They stay, because ids need not be unique across senders.
@@ -267,7 +297,12 @@ impl NamedColumns {
 
     /// An account's number in its one spelling, as long as its bank and the network take one.
     fn account(&self, row: usize, column: usize) -> Result<String, LearnError> {
-        let key = code_key(self.text(row, column));
+        let text = self.text(row, column);
+        if is_rounded(text) {
+            let what = "is an account whose last digits a spreadsheet has dropped; export the column as text";
+            return Err(self.wrong(row, column, what));
+        }
+        let key = strip_fraction(text).map_or_else(|| code_key(text), |_| text.trim().to_owned());
         if key.is_empty() || key.len() > MAX_ACCOUNT_BYTES {
             return Err(self.wrong(row, column, "is not an account of 1 to 128 bytes; correct it"));
         }
@@ -287,79 +322,77 @@ impl NamedColumns {
     }
 }
 
-/// A payment and whether it has a label, or why its row is unfit.
-type ParsedPayment = Result<(Payment, bool), LearnError>;
+/// Returns whether a number is written like `1.23457E+11`.
+fn is_rounded(number: &str) -> bool {
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let parts = number
+        .trim()
+        .split_once(['E', 'e'])
+        .and_then(|(head, tail)| Some((head, tail.strip_prefix('+')?)));
+    parts.is_some_and(|(head, power)| is_digits(power) && head.split(['.', ',']).all(is_digits))
+}
+
+struct ParsedPayment {
+    payment: Payment,
+    has_label: bool,
+    purpose: Purpose,
+    stated: Stated,
+}
+
+impl ParsedPayment {
+    fn convert(mut self, rates: &Rates) -> Self {
+        self.stated.iter().for_each(|stated| rates.convert(&mut self.payment, stated));
+        self
+    }
+}
+
+/// A payment, or why its row is unfit.
+type ParsedRow = Result<ParsedPayment, LearnError>;
 
 /// The columns of the network's table that are no texts.
 struct PaymentColumns<'a> {
     rows: &'a NamedColumns,
     times: Dates<'a>,
     settlement_dates: Dates<'a>,
-    /// The settled and the instructed amounts.
-    amounts: [ColumnNumbers<'a>; 2],
-    /// Euros per unit of each currency that is not built in, where the table shows it.
-    rates: BTreeMap<String, f64>,
+    settled: ColumnNumbers<'a>,
+    instructed: Option<ColumnNumbers<'a>>,
     truths: LevelIndex,
     banks: Option<&'a [Name]>,
     /// Whether an unreadable label makes its row unfit.
     trains: bool,
 }
 
-/// The columns of the settlement currency and of the instructed one. Their amounts follow them.
-const CURRENCIES: [usize; 2] = [8, 10];
-
 impl PaymentColumns<'_> {
-    fn code(&self, row: usize, side: usize) -> String {
-        code_key(self.rows.text(row, CURRENCIES[side]))
-    }
-
-    /// Finds the rate of each other currency as the median of its exchanges with a built-in one. Returns a note if there are none.
-    fn find_rates(&mut self) -> Option<String> {
-        let mut seen: BTreeMap<String, Vec<f64>> = BTreeMap::new();
-        for row in 0..self.rows.table.rows() {
-            let codes = [0, 1].map(|side| self.code(row, side));
-            for side in (0..2).filter(|side| is_other_currency(&codes[*side])) {
-                let rate = || {
-                    let amount =
-                        |side: usize| self.amounts[side].must(row).ok().filter(|own| *own > 0.0);
-                    Some(
-                        Currency::parse(&codes[1 - side])?.eur() * amount(1 - side)?
-                            / amount(side)?,
-                    )
-                };
-                seen.entry(codes[side].clone()).or_default().extend(rate());
-            }
-        }
-        let mut unknown = Vec::new();
-        for (code, mut rates) in seen {
-            rates.sort_by(f64::total_cmp);
-            match rates.get(rates.len() / 2) {
-                Some(rate) => drop(self.rates.insert(code, *rate)),
-                None => unknown.push(code),
-            }
-        }
-        (!unknown.is_empty()).then(|| {
-            format!(
-                "no payment shows an exchange rate for {}, so these amounts count as euros; convert them if that is far off",
-                unknown.join(", ")
-            )
-        })
-    }
-
-    fn amount(&self, row: usize, side: usize) -> Result<Amount, LearnError> {
-        let (rows, column, code) = (self.rows, CURRENCIES[side], self.code(row, side));
+    /// Returns the amount of a row with the currency in `column`, and both as stated. [`Rates::convert`] sets it if the currency is not built in.
+    fn amount(
+        &self,
+        row: usize,
+        column: usize,
+        value: f64,
+        cell: usize,
+    ) -> Result<(Amount, (String, f64)), LearnError> {
+        let (rows, code) = (self.rows, code_key(self.rows.text(row, column)));
         let amount = match Currency::parse(&code) {
-            Some(currency) => Amount::of(self.amounts[side].must(row)?, currency),
+            Some(currency) => Amount::of(value, currency),
             None if is_other_currency(&code) => {
-                let euros = self.amounts[side].must(row)? * self.rates.get(&code).unwrap_or(&1.0);
-                (euros > 0.0).then(|| Amount::worth(libm::log(euros), Currency::Eur))
+                (value > 0.0).then(|| Amount::worth(0.0, Currency::Eur))
             }
             None => {
                 return Err(rows.wrong(row, column, "is not a currency; write its three letters"));
             }
         };
         let what = "is not a positive amount with at most two decimals; correct it";
-        amount.ok_or_else(|| rows.wrong(row, column + 1, what))
+        Ok((amount.ok_or_else(|| rows.wrong(row, cell, what))?, (code, value)))
+    }
+
+    /// Returns the answer in a column of yes and no, or `Err` for any other text.
+    fn truth(&self, row: usize, column: usize) -> Result<Option<bool>, ()> {
+        match self.rows.table.cell(row, self.rows.place(column)) {
+            cell if cell.is_missing() => Ok(None),
+            Cell::Text(word) if word.eq_ignore_ascii_case("yes") => Ok(Some(true)),
+            Cell::Text(word) if word.eq_ignore_ascii_case("no") => Ok(Some(false)),
+            cell => self.truths.find(cell).map(|truth| Some(truth == 1)).ok_or(()),
+        }
     }
 
     /// Returns a bank as the job calls it. A BIC may have or lack the three characters of a branch.
@@ -380,7 +413,7 @@ impl PaymentColumns<'_> {
         })
     }
 
-    fn payment(&self, row: usize) -> ParsedPayment {
+    fn payment(&self, row: usize) -> ParsedRow {
         let rows = self.rows;
         let date = |dates: Dates<'_>, column| {
             let stamp = dates.get(row)?;
@@ -393,16 +426,21 @@ impl PaymentColumns<'_> {
         let time = day.and_time(time.ok_or_else(no_time)?).and_utc().timestamp();
         let settlement =
             date(self.settlement_dates, 7)?.date.and_time(chrono::NaiveTime::MIN).and_utc();
-        let label = match rows.table.cell(row, rows.place(12)) {
-            cell if cell.is_missing() => None,
-            Cell::Text(word) if word.eq_ignore_ascii_case("yes") => Some(1),
-            Cell::Text(word) if word.eq_ignore_ascii_case("no") => Some(0),
-            cell if !self.trains => self.truths.find(cell),
-            cell => Some(self.truths.find(cell).ok_or_else(|| rows.wrong(row, 12, BAD_LABEL))?),
+        let label = match self.truth(row, 12) {
+            Err(()) if self.trains => return Err(rows.wrong(row, 12, BAD_LABEL)),
+            label => label.unwrap_or_default(),
         };
-        let settled = self.amount(row, 0)?;
+        let is_history = self
+            .truth(row, 13)
+            .map_err(|()| rows.wrong(row, 13, "is neither 0 nor 1; correct it"))?;
+        let settled = self.amount(row, 8, self.settled.must(row)?, 9)?;
         // Messages state an instructed amount only if it differs.
-        let is_instructed = self.amounts[1].optional(row)?.is_some();
+        let instructed =
+            self.instructed.as_ref().map(|amounts| amounts.optional(row)).transpose()?;
+        let currency = if rows.place(10) == usize::MAX { 8 } else { 10 };
+        let instructed = instructed.flatten().map(|value| self.amount(row, currency, value, 11));
+        let instructed = instructed.transpose()?.unwrap_or_else(|| settled.clone());
+        let has_other = is_other_currency(&settled.1.0) || is_other_currency(&instructed.1.0);
         let payment = Payment {
             message_id: rows.text(row, 0).to_owned(),
             timestamp: u64::try_from(time).map_err(|_| too_old(1))?,
@@ -413,23 +451,19 @@ impl PaymentColumns<'_> {
             beneficiary_name: rows.name(row, 6)?,
             settlement_date: u64::try_from(settlement.timestamp()).map_err(|_| too_old(7))?
                 / DAY_SECONDS,
-            settled,
-            instructed: if is_instructed { self.amount(row, 1)? } else { settled },
-            anomalous: label == Some(1),
+            settled: settled.0,
+            instructed: instructed.0,
+            anomalous: label == Some(true),
         };
-        Ok((payment, label.is_some()))
+        let purpose = if is_history == Some(true) { Purpose::History } else { Purpose::Score };
+        let stated = has_other.then(|| Box::new(StatedAmounts([settled.1, instructed.1])));
+        Ok(ParsedPayment { payment, has_label: label.is_some(), purpose, stated })
     }
 }
 
 const BAD_LABEL: &str = "is not a label; write 0 or 1, or nothing if it is unknown";
 const NO_LABEL: &str =
     "is not a label; write 0 or 1. Only payments after the training days need none";
-
-fn is_other_currency(code: &str) -> bool {
-    code.len() == 3
-        && code.bytes().all(|byte| byte.is_ascii_uppercase())
-        && Currency::parse(code).is_none()
-}
 
 /// Parses the table of a job that trains on its first days. With `banks`, payments of other banks are unfit.
 pub(super) fn parse_payments(
@@ -439,12 +473,16 @@ pub(super) fn parse_payments(
     let rows = NamedColumns::read(source, &NETWORK_COLUMNS, &[])?;
     let (all, mut notes) = rows.parse_payments(banks, true)?;
     let day = |payment: &Payment| payment.timestamp / DAY_SECONDS;
-    let first = all.iter().flatten().filter(|own| own.1).map(|(payment, _)| day(payment)).min();
+    let first = all.iter().flatten().filter(|own| own.has_label).map(|own| day(&own.payment)).min();
     let is_later =
         |own: &Payment| first.is_some_and(|first| day(own) >= first + u64::from(TRAINING_DAYS));
-    let check = |(row, parsed): (usize, ParsedPayment)| match parsed? {
-        (payment, false) if !is_later(&payment) => Err(rows.wrong(row, 12, NO_LABEL)),
-        (payment, _) => Ok(payment),
+    let stated =
+        || all.iter().flatten().filter_map(|own| Some((&own.payment, own.stated.as_deref()?)));
+    let rates = Rates::learn(stated().filter(|own| !is_later(own.0)).map(|own| own.1));
+    notes.extend(rates.warn_of_unknown(stated().map(|own| own.1)));
+    let check = |(row, parsed): (usize, ParsedRow)| match parsed?.convert(&rates) {
+        own if !own.has_label && !is_later(&own.payment) => Err(rows.wrong(row, 12, NO_LABEL)),
+        own => Ok(own.payment),
     };
     let payments: Vec<_> = all.into_iter().enumerate().map(check).collect();
     notes.extend(describe_stray_start(&rows, &payments));
@@ -487,6 +525,7 @@ pub(super) fn parse_accounts(
     let flags = LevelIndex::new(&["0", "1", "2", "3", "4", "5", "6", "7"].map(str::to_owned));
     let account = |row| {
         let flag = match rows.table.cell(row, rows.place(3)) {
+            Cell::Empty => Cell::Number(0.0),
             // As spreadsheets may show it: `0E+00`.
             Cell::Text(text) => number(text).map_or(Cell::Text(text), Cell::Number),
             cell => cell,
@@ -499,7 +538,10 @@ pub(super) fn parse_accounts(
             flag: flag.ok_or_else(|| rows.wrong(row, 3, "is not a flag; write 0 to 7"))?,
         })
     };
-    let notes = rows.table.notes().to_vec();
+    let mut notes = rows.table.notes().to_vec();
+    if (0..rows.table.rows()).all(|row| rows.text(row, 3).is_empty()) {
+        notes.push(format!("{}: column flag is empty, so no account has a flag", source.origin));
+    }
     Ok(ParsedRows { rows: (0..rows.table.rows()).map(account).collect(), notes })
 }
 

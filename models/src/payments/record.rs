@@ -26,6 +26,9 @@ pub const NETWORK_COLUMNS: [&str; 13] = [
     "label",
 ];
 
+/// The optional column that marks payments which get no score, and only inform later ones.
+pub(super) const HISTORY_COLUMN: &str = "history_only";
+
 /// Columns of a bank's table.
 pub const ACCOUNT_COLUMNS: [&str; 4] = ["account", "name", "address", "flag"];
 

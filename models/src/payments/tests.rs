@@ -161,8 +161,12 @@ fn tables_that_are_not_of_their_kind_are_refused_with_the_line() {
     };
     assert_eq!(read("account,name,address,flag\nQ1,A B,1 C,7\n"), Ok(1));
     assert_eq!(read("account,name,address,flag\nQ1,A B,1 C,0E+00\n"), Ok(1));
+    assert_eq!(read("account,name,flag\nQ1,A,\nQ2,A,6\n"), Ok(2));
+    assert!(read("iban,name\nQ1,A\n").unwrap_err().contains("lacks account, flag, and has"));
     assert!(
-        read("account,name,flag\nQ1,A,0\n").unwrap_err().contains("columns account, name, flag")
+        read("account,name,flag\n1.2346E+11,A,0\n")
+            .unwrap_err()
+            .contains("export the column as text")
     );
     for flag in ["8", "-1", "x"] {
         let rejection = read(&format!("account,name,address,flag\nQ1,A,C,0\nQ2,A,C,{flag}\n"));

@@ -31,17 +31,17 @@ pub struct SchemaDocument {
     /// The columns, the classes and the owner's lines.
     pub file: PartySchema,
     /// The ends of a numeric target's range, in the owner's unit.
-    pub(super) target_range: Option<[f64; 2]>,
+    pub(crate) target_range: Option<[f64; 2]>,
     /// The declared name of the job's unit, by the job's column name.
-    pub(super) unit_names: BTreeMap<String, String>,
+    pub(crate) unit_names: BTreeMap<String, String>,
     /// The declared zone of local times, by the job's column name.
-    pub(super) zones: BTreeMap<String, TimeZone>,
+    pub(crate) zones: BTreeMap<String, TimeZone>,
     /// By the name in [`PartySchema::columns`].
     pub(super) traits: BTreeMap<String, ColumnTraits>,
     /// The owner's name for the column that tells customers apart.
-    pub(super) customer: Option<String>,
+    pub(crate) customer: Option<String>,
     /// Whether the owner confirms that nearly all labels may be positive.
-    pub(super) mostly_positive: bool,
+    pub(crate) mostly_positive: bool,
 }
 
 impl From<PartySchema> for SchemaDocument {

@@ -130,7 +130,10 @@ impl SchemaKeys {
             unfit(&why.join("\n"))
         })?;
         let written: toml::Table = toml::from_str(text).unwrap_or_default();
-        if ["columns", "rename", "values", "units"].iter().any(|key| written.contains_key(*key)) {
+        if ["columns", "rename", "values", "units", "zones"]
+            .iter()
+            .any(|key| written.contains_key(*key))
+        {
             return Ok(keys);
         }
         Err(unfit("it has no columns; write one with `quorate schema infer`"))

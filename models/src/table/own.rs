@@ -84,7 +84,7 @@ impl Table {
             };
             for row in 0..self.rows {
                 match self.cell(row, position) {
-                    Cell::Empty => store.push(""),
+                    Cell::Empty => store.push(texts.get("").unwrap_or(&"")),
                     cell => match texts.get(&meaning(&shown(cell))) {
                         Some(text) => store.push(text),
                         // As a text, the number 2.125 could be read as a thousand.

@@ -7,6 +7,7 @@ use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::linear::Targets;
 use quorate_protocols::fedv::trees::OPENED_BITS;
 use quorate_protocols::wire::Name;
+use quorate_protocols::wire::decode_own;
 use quorate_protocols::workload::{Block, TargetKind, VerticalModel, VerticalSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -307,7 +308,7 @@ impl JoinedModel {
             "model": spec.model, "identifiers": spec.identifiers,
             "parties": Vec::from_iter(self.parts.iter().map(|part| part.describe().1)),
         });
-        pack_model(KIND, self, described)
+        pack_model((KIND, 1), self, described)
     }
 
     /// Reads a model file, unless it is of another kind.
@@ -316,6 +317,6 @@ impl JoinedModel {
     /// [`LearnError::Data`] if it is damaged, or of a later version.
     pub fn read(path: &Path) -> Result<Option<Self>, LearnError> {
         let is_whole = |own: &Self| own.parts.len() > 1 && own.parts.len() == own.schemas.len();
-        read_packed_model(path, KIND, is_whole)
+        read_packed_model(path, (KIND, 1), |_, packed| decode_own(packed).ok().filter(is_whole))
     }
 }

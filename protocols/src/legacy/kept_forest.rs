@@ -2,12 +2,14 @@
 //!
 //! `versions = 0`, which earlier versions reject, marks a job of a kept forest. A scoring job also has
 //! `trees = 0`. Its `max_rows` and `rows_per_account` hold the [`ForestId`], and its `depth` the key
-//! holder's position in `banks`, from 1.
+//! holder's position in `banks`, from 1. A training by accounts has `rows_per_account = 0`, which earlier
+//! versions reject too, and its `trees` and `depth` are those of the network's own forest.
 
 use core::fmt;
 
 use quorate_crypto::merkle::Hash;
 
+use crate::pv4fad::PaymentsParams;
 use crate::wire::Name;
 use crate::workload::PaymentsJobSpec;
 
@@ -61,6 +63,18 @@ impl PaymentsJobSpec {
         !matches!(self.kind(), PaymentsKind::Once)
     }
 
+    /// Returns whether the job trains by accounts, instead of the paper's forest.
+    #[must_use]
+    pub const fn is_by_accounts(&self) -> bool {
+        matches!(self.kind(), PaymentsKind::Training) && self.rows_per_account == 0
+    }
+
+    /// Returns the same training by accounts.
+    #[must_use]
+    pub fn count_by_accounts(self) -> Self {
+        Self { rows_per_account: 0, ..self.keep_forest() }
+    }
+
     pub(crate) const fn count_versions(&self) -> u32 {
         if self.has_kept_forest() { 1 } else { self.versions }
     }
@@ -92,5 +106,14 @@ impl PaymentsJobSpec {
         self.depth = u16::try_from(position.saturating_add(1)).unwrap_or(u16::MAX);
         self.queries.total = labels;
         self
+    }
+}
+
+#[doc(hidden)]
+impl PaymentsParams {
+    /// As [`PaymentsJobSpec::is_by_accounts`].
+    #[must_use]
+    pub const fn is_by_accounts(&self) -> bool {
+        self.rows_per_account == 0
     }
 }

@@ -6,6 +6,7 @@ use super::{PROTOCOL_ID, PaymentsParams};
 use crate::job::Manifest;
 use crate::policy::NoiseSpec;
 use crate::rejection::{Code, Rejection};
+use crate::wire::Name;
 use crate::workload::Workload;
 
 impl Manifest {
@@ -19,6 +20,27 @@ impl Manifest {
     /// [`ForestLedger::admit`](super::ledger::ForestLedger::admit) checks that.
     pub(crate) const fn scores_payments(&self) -> bool {
         matches!(&self.workload, Workload::Payments(spec) if spec.only_scores())
+    }
+
+    /// K1: returns whether these banks may make the key of a payments job. A training needs all, and a scoring job T.
+    pub(crate) fn has_enough_banks(&self, banks: &[&Name]) -> bool {
+        let Workload::Payments(spec) = &self.workload else { return false };
+        let least =
+            if spec.only_scores() { self.count_scoring_parties() } else { self.max_parties };
+        banks.len().saturating_add(1) >= least as usize
+            && banks.iter().all(|bank| spec.banks.contains(bank))
+            && spec.find_key_holder().is_none_or(|holder| banks.contains(&holder))
+    }
+
+    /// Returns how many parties a scoring job needs: the network, T banks, and its key holder if it has one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_scoring_parties(&self) -> u32 {
+        let has_holder =
+            matches!(&self.workload, Workload::Payments(spec) if spec.find_key_holder().is_some());
+        self.threshold
+            .map_or(0, |holding| holding.threshold)
+            .saturating_add(1 + u32::from(has_holder))
     }
 
     /// The noise of a job whose rounds are charged one by one; that of model versions is checked with

@@ -262,7 +262,7 @@ pub enum CellSumEvidence {
         /// As its bank signed it.
         part: Signed<FlagPart>,
     },
-    /// A beneficiary side's part with the cells of its rows.
+    /// A beneficiary side's part with the cells of its rows. By accounts, the parts of both sides have this form, without inputs.
     Beneficiary {
         /// Its row ids.
         rows: Vec<RowId>,

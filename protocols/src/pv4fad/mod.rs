@@ -16,6 +16,9 @@
 //! trained table has L + 1 columns. At inference the network sends a table of (L + 1) x (L + 1) ciphertexts, the ordering
 //! bank takes a row, and the beneficiary bank an entry. The network may fill that table by any rule.
 //!
+//! **Two methods.** The steps below are those of the paper's forest. In the default method, *by accounts*, a row is
+//! one side of an account instead of a payment, so step 2 needs no OR, and there is one tree of four cells.
+//!
 //! **Training one model version.** Capitals name the states of `VersionPhase`.
 //! 1. SETUP: the network shuffles its payments and gives each bank, side by side, the row ids and
 //!    accounts it must know, padded to parts of 1,024 rows; the bank confirms: JOINED.
@@ -39,17 +42,18 @@
 //! | leaves are opened (5) | `OpeningRelease`, `OpenAsk`, `SealedPartial` | `open` in `network/opening.rs` |
 //! | inference | `QueryTable`, `PickedRows`, `ReleaseAsk` | `query` in `network/queries.rs`, `pick` in `bank/mod.rs` |
 //!
-//! Read `forest`, then `messages.rs`, and then the machines: `network`, `bank` and `authority`. `strict.rs` never opens leaves.
+//! Read `forest` and `counting.rs`, then `messages.rs`, and then the machines: `network`, `bank` and `authority`. `strict.rs` never opens leaves.
 //!
 //! # Security
 //! Decisional Diffie-Hellman, a random oracle; parties follow the protocol or are blamed. See
-//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W20,
+//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W21,
 //! and [`choice`](quorate_crypto::threshold::elgamal::choice) for the proofs. Noise protects
 //! accounts in training, but cannot hide a queried account's flag.
 
 pub mod aggregator;
 pub mod authority;
 pub mod bank;
+pub(crate) mod counting;
 pub mod forest;
 pub(crate) mod ledger;
 pub(crate) mod manifest;
@@ -74,6 +78,7 @@ use rand_core::SeedableRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
+use self::counting::{PAYEE_ROWS, RowLimit};
 use crate::checks::{Check, is_disabled};
 use crate::job::{AcceptanceMinimums, AuthorityKey, Manifest, RosterEntry};
 use crate::policy::noise::{add_share, room_of, scale_of};
@@ -99,6 +104,8 @@ pub const MAX_QUERY_ROWS: usize = 256;
 const FRAME_BYTES: u64 = 1024;
 /// Longest sentence of a rejection that is stored or shown.
 const MAX_DETAIL_BYTES: usize = 2000;
+/// Cells of the method by accounts: a side with a label each.
+const ACCOUNT_CELLS: u16 = 4;
 /// Bits of a table's entry at inference: the index of a score among the row's scores.
 const ENTRY_BITS: u32 = 8;
 
@@ -110,9 +117,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
     guarantees: &[
         Guarantee {
             role: "network",
-            learns: "the noisy count of every class bit in every cell of its forest, once per model version. It also \
-                     learns the score of every payment that it queries. The score reveals the payment's class \
-                     wherever the network's table differs between classes. It learns no other flag. In a strict job, \
+            learns: "the noisy count of every class bit in every cell, once per model version. It also \
+                     learns the score of every payment that it queries. The score reveals the classes of the payment's \
+                     accounts wherever the network's table differs between them. It learns no other flag. In a strict job, \
                      it sees no cell. For each queried payment, it sees the noisy row counts of the payment's class, \
                      added up over the trees. Many such queries may reveal the noisy cells.",
         },
@@ -123,7 +130,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
         Guarantee {
             role: "authority",
-            learns: "random row ids, the pair of banks of each row, and which rows share a cell of an unnamed tree. \
+            learns: "random row ids, the banks of each row, and which rows share a cell of an unnamed tree. \
                      The sizes of the cells may reveal which cells belong to the rare label. In a strict job, it \
                      also learns which cells each queried payment reaches, and their labels. It sees no account, \
                      flag, count or score.",
@@ -134,8 +141,8 @@ pub const CARD: SecurityProperties = SecurityProperties {
                      to multiples of 1,024 rows.",
         },
     ],
-    utility: "Without noise, the cells are exact counts. Each account contributes at most K training rows. Every \
-              score is identical to that of the unencrypted forest.",
+    utility: "Without noise, the cells are exact counts. A flag counts in at most three training rows, or K \
+              in the paper's forest. Every score is identical to that of the unencrypted model.",
     leakage: "Noise cannot hide the class of a queried account. Query limits and a query log deter targeted queries. \
               Without noise, a cell with one row reveals that row's bits.",
     assumptions: &[
@@ -205,7 +212,7 @@ pub struct PaymentsParams {
     pub cells: u16,
     /// Rows of one part of a join list: [`PART_ROWS`]; tests take fewer.
     pub part_rows: u16,
-    /// K, rows of one account that count, both sides together.
+    /// K, rows of one account that count, both sides together; 0 in the method by accounts.
     pub rows_per_account: u32,
     /// Most payments of a model version; 0 in a job that only scores.
     pub max_rows: u64,
@@ -273,6 +280,7 @@ impl PaymentsParams {
         };
         Ok(match spec.only_scores() {
             true => Self { trees: 1, cells: 2, rows_per_account: 1, max_rows: 0, ..params },
+            false if spec.is_by_accounts() => Self { trees: 1, cells: ACCOUNT_CELLS, ..params },
             false => params,
         })
     }
@@ -280,6 +288,28 @@ impl PaymentsParams {
     /// Returns whether the job has no training, and queries an earlier forest.
     pub(crate) const fn only_scores(&self) -> bool {
         self.max_rows == 0
+    }
+
+    const fn row_limit(&self) -> RowLimit {
+        match self.is_by_accounts() {
+            true => RowLimit::ByAccounts,
+            false => RowLimit::Divided(self.rows_per_account),
+        }
+    }
+
+    /// Returns whether the bank of this side combines its bits with the other side's.
+    fn has_inputs(&self, side: Side) -> bool {
+        side == Side::Beneficiary && !self.is_by_accounts()
+    }
+
+    /// Returns the most rows of a training. By accounts, a payment can add one on each side.
+    const fn most_rows(&self) -> u64 {
+        self.max_rows.saturating_mul(if self.is_by_accounts() { 2 } else { 1 })
+    }
+
+    /// Returns the most payments that this job queries. A kept forest's total can be higher.
+    fn most_queried(&self) -> u64 {
+        self.queries.total.min(MAX_QUERIED)
     }
 
     /// W18: rejects the messages of a training in a job that only scores.
@@ -374,12 +404,15 @@ impl PaymentsParams {
 
     /// Standard deviation of the noise on a cell that privacy rests on, that of h shares together:
     /// the multiplier times K sqrt(trees x L). Another flag of one account moves, in every tree, at
-    /// most L coordinates for each of its K rows.
+    /// most L coordinates for each of its K rows. By accounts, it moves L coordinates by 1 and L others by 2.
     #[must_use]
     pub fn sigma(&self) -> Option<f64> {
         let noise = self.noise.as_ref()?;
         let moved = f64::from(self.trees) * f64::from(self.class_bits);
-        let sensitivity = f64::from(self.rows_per_account) * libm::sqrt(moved);
+        let sensitivity = match self.is_by_accounts() {
+            true => libm::sqrt(moved * f64::from(1 + PAYEE_ROWS * PAYEE_ROWS)),
+            false => f64::from(self.rows_per_account) * libm::sqrt(moved),
+        };
         Some(scale_of(noise, sensitivity, self.noise_divisor()))
     }
 
@@ -430,7 +463,8 @@ impl PaymentsParams {
     pub fn check(&self) -> Result<(), Rejection> {
         let bad = |why: &str| Err(Rejection::new(Code::BadManifest, why));
         let banks = self.holders;
-        if self.k_min < 2 || self.floor() > banks || banks > MAX_HOLDERS {
+        let is_short = self.floor() > banks && !self.only_scores();
+        if self.k_min < 2 || is_short || banks > MAX_HOLDERS {
             return bad(
                 "k_min must be at least 2, and the job needs between max(quorum, k_min + colluders) and 64 banks",
             );
@@ -459,7 +493,9 @@ impl PaymentsParams {
                 "a job without noise allows only one model version, because two would reveal the difference of their rows",
             );
         }
-        if self.max_rows > MAX_PAYMENTS || self.rows_per_account == 0 || self.versions == 0 {
+        let has_four_cells = (self.trees, self.cells, self.strict) == (1, ACCOUNT_CELLS, false);
+        let lacks_limit = self.is_by_accounts() && !has_four_cells;
+        if self.max_rows > MAX_PAYMENTS || lacks_limit || self.versions == 0 {
             return bad("rows per account and versions must be positive, and rows at most 2^24");
         }
         if self.only_scores() && (self.noise.is_some() || self.strict) {
@@ -467,9 +503,6 @@ impl PaymentsParams {
         }
         if self.queries.window_ms == 0 {
             return bad("a window of queries must have a length");
-        }
-        if self.queries.total > MAX_QUERIED {
-            return bad("a job's queries have at most 2^20 payments together");
         }
         if let Some(noise) = &self.noise {
             if let Some(fault) = noise.fault() {
@@ -491,8 +524,8 @@ impl PaymentsParams {
 }
 
 impl PaymentsTerms {
-    /// The terms of a job whose key is made. The call for it names all parties, and the authority,
-    /// which posts last, checked that each is enrolled with these keys.
+    /// The terms of a job whose key is made. The call for it names all parties, except the absent banks of a
+    /// scoring job. The authority, which posts last, checked that each is enrolled with these keys.
     ///
     /// # Errors
     /// [`Code::BadManifest`], [`Code::BadKey`].
@@ -508,7 +541,10 @@ impl PaymentsTerms {
             network: network
                 .ok_or_else(|| Rejection::new(Code::BadKey, "the key call names no network"))?,
             banks: call.holders.clone(),
-            figures: PaymentsParams::of(manifest)?,
+            figures: PaymentsParams {
+                holders: u32::try_from(call.holders.len()).unwrap_or(u32::MAX),
+                ..PaymentsParams::of(manifest)?
+            },
         })
     }
 

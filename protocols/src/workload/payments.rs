@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{WorkloadDefinition, WorkloadError, within};
+use crate::pv4fad::forest::MAX_TREES;
 use crate::wire::Name;
 
 pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
@@ -20,10 +21,7 @@ of banks plus one. `round_timeout_seconds` is the time that the network waits fo
 With `[privacy]`, the unit must be `record`, which here means one account. The mechanism must be `gaussian`, and
 `privacy.clip` is not used.
 
-The network's file has the columns `message_id`, `timestamp`, `sender_bank`, `receiver_bank`, `ordering_account`,
-`beneficiary_account`, `beneficiary_name`, `settlement_date`, `settlement_currency`, `settlement_amount`,
-`instructed_currency`, `instructed_amount` and `label`. A bank's file has the columns `account`, `name`, `address` and
-`flag`. Grouping and letter case of account numbers are ignored. `quorate data payments --out DIR` writes sample files.
+[Payments jobs](columns.md#payments-jobs) lists the columns of the files. `quorate data payments --out DIR` writes samples.
 
 | `flag` | meaning | severity |
 |---|---|---|
@@ -48,6 +46,8 @@ const MAX_LEVELS: u16 = 12;
 pub const MAX_PAYMENTS: u64 = 1 << 24;
 /// Most payments that all queries of a job have together: the authority keeps the id of each.
 pub const MAX_QUERIED: u64 = 1 << 20;
+/// Most payments that all jobs of a kept forest query together.
+const MAX_LIFETIME_QUERIED: u64 = 1 << 40;
 /// Rows of one part of a join list: lists are padded to whole parts.
 pub const PART_ROWS: u16 = 1024;
 
@@ -55,7 +55,8 @@ pub const PART_ROWS: u16 = 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QueryLimits {
-    /// Maximum number of payments that are scored in the whole job. Limits: at most 2^20.
+    /// Maximum number of payments that are scored in the whole job, or in a kept forest's life. Limits: at most 2^20; a
+    /// kept forest may have 2^40 if its banks agree (`quorate party --max-queries`).
     pub total: u64,
     /// Maximum number of payments that are scored in one window.
     pub per_window: u32,
@@ -99,8 +100,8 @@ pub struct PaymentsJobSpec {
     /// Number of rows in one part of a join list. Default: `1024`. Limits: 1,024; smaller values are for tests.
     #[serde(default = "part_rows")]
     pub part_rows: u16,
-    /// Maximum number of payments of one account that count in training, as sender and receiver together (K). Limits:
-    /// at least 1.
+    /// Maximum number of payments of one account that count in training, as sender and receiver together (K). 0 selects
+    /// the method by accounts, in which `trees` and `depth` shape the network's own forest. Limits: 0 only with `versions = 0`.
     pub rows_per_account: u32,
     /// Maximum number of payments that one model version is trained on. Limits: 1 to 2^24.
     pub max_rows: u64,
@@ -150,6 +151,9 @@ impl PaymentsJobSpec {
             return "scores of payments, within the limits of an earlier training".to_owned();
         }
         let later = if self.has_kept_forest() { ", also in later jobs" } else { "" };
+        if self.is_by_accounts() {
+            return format!("counts of flagged payers and payees, and scores of payments{later}");
+        }
         format!(
             "row counts by severity in the leaves of {} trees, and scores of payments{later}",
             self.trees
@@ -178,13 +182,16 @@ impl PaymentsJobSpec {
         if self.only_scores() {
             within("depth", self.depth.into(), 0, self.banks.len() as u64)?;
         } else {
-            within("trees", self.trees.into(), 1, u16::MAX.into())?;
+            let most_trees = if self.is_by_accounts() { MAX_TREES } else { u16::MAX.into() };
+            within("trees", self.trees.into(), 1, most_trees.into())?;
             within("depth", self.depth.into(), 1, MAX_LEVELS.into())?;
-            within("rows_per_account", self.rows_per_account.into(), 1, u32::MAX.into())?;
+            let least_rows = (!self.is_by_accounts()).into();
+            within("rows_per_account", self.rows_per_account.into(), least_rows, u32::MAX.into())?;
             within("max_rows", self.max_rows, 1, MAX_PAYMENTS)?;
         }
         within("part_rows", self.part_rows.into(), 1, PART_ROWS.into())?;
-        within("queries.total", self.queries.total, 0, MAX_QUERIED)?;
+        let most = if self.has_kept_forest() { MAX_LIFETIME_QUERIED } else { MAX_QUERIED };
+        within("queries.total", self.queries.total, 0, most)?;
         within("queries.window_ms", self.queries.window_ms, 1, u64::MAX)
     }
 }

@@ -63,7 +63,8 @@ fn judge(scores: &str) -> Vec<String> {
 #[test]
 fn two_commands_give_every_later_payment_a_score_or_a_reason() {
     let world = write_tables();
-    let train = format!("train --payments network.csv {ACCOUNTS} --exact --rounds 3 --json");
+    let train =
+        format!("train --payments network.csv {ACCOUNTS} --model forest --exact --rounds 3 --json");
     let summary: Value = serde_json::from_str(&world.run(&train)).unwrap();
     let [own, joint] = ["own", "joint"]
         .map(|model| summary["banks"][0]["comparison"][model]["auc"].as_f64().unwrap());
@@ -108,6 +109,103 @@ fn two_commands_give_every_later_payment_a_score_or_a_reason() {
     assert!(said.matches("the table lacks").count() == 1 && !said.contains("no score"), "{said}");
 }
 
+/// Returns a world with the README's files, whose accounts both send and receive.
+fn copy_examples() -> Testbed {
+    let world = Testbed::new(test_program());
+    for name in ["network", "new", "bank1", "bank2", "bank3"] {
+        let example =
+            format!("{}/../docs/examples/payments/{name}.csv", env!("CARGO_MANIFEST_DIR"));
+        std::fs::copy(example, world.path(&format!("{name}.csv"))).unwrap();
+    }
+    world
+}
+
+/// The tests' seed gives the roles and the training in the clear the same lists and the same noise.
+fn check_printed_figure(flags: &str) {
+    let (world, banks) = (copy_examples(), "bank1.csv bank2.csv bank3.csv");
+    let train = |file: &str, share: f64| {
+        let printed = world.run(&format!(
+            "train --payments {file} {banks} {flags} --validation-fraction {share} --json"
+        ));
+        serde_json::from_str::<Value>(&printed).unwrap()
+    };
+    let (summary, all) = (train("network.csv", 0.5), read(&world, "network.csv"));
+    let matched = &summary["accounts_matched"]["bank2"];
+    assert!(
+        matched["accounts"] == 297
+            && matched["unknown_share"] == 0.0
+            && matched["wrong_name_share"] == 0.0,
+        "{matched}"
+    );
+    let lines = Vec::from_iter(all.lines());
+    world.write("old.csv", &lines[..1001].join("\n"));
+    world.write("later.csv", &[&lines[..1], &lines[1001..]].concat().join("\n"));
+    train("old.csv", 0.0);
+    let scores = world.run(&format!("predict model.json later.csv {banks}"));
+    let labels = Vec::from_iter(lines[1001..].iter().map(|line| line.ends_with('1')));
+    let figures = [("joint", 2), ("own", 3)].map(|(model, column)| {
+        let scores = Vec::from_iter(
+            list_cells(&scores).iter().map(|cells| cells[column].parse::<f64>().unwrap()),
+        );
+        let found = quorate_client::learn::metrics::average_precision(&scores, &labels);
+        assert_eq!(summary["banks"][0]["comparison"][model]["average_precision"], found, "{model}");
+        found
+    });
+    assert!(figures[0] > figures[1] + 0.05, "{figures:?}");
+}
+
+#[test]
+fn the_printed_figure_is_that_of_the_roles_model_on_the_same_rows() {
+    check_printed_figure("--rounds 20");
+}
+
+#[test]
+fn the_printed_figure_of_the_papers_forest_is_that_of_the_roles_model() {
+    check_printed_figure("--model forest --rounds 2 --depth 2 --epsilon 9");
+}
+
+#[test]
+fn the_readmes_files_score_alike_in_other_spellings_and_a_wrong_unit_is_named() {
+    let world = copy_examples();
+    let command = super::two_commands::read_command("PV4FAD").replace("payments/", "");
+    let printed = world.run(&command.replace("bank?.csv", "bank1.csv bank2.csv bank3.csv"));
+    assert_says(&printed, &["network "]);
+    let predict = |flags: &str| {
+        let done = world
+            .attempt(&format!("predict model.json new.csv bank1.csv bank2.csv bank3.csv {flags}"));
+        assert!(done.status.success(), "{}", text(&done.stderr));
+        (text(&done.stdout), text(&done.stderr))
+    };
+    let (scores, said) = predict("");
+    assert_eq!(said, "");
+    let mut lines = list_cells(&scores);
+    lines.sort_by(|a, b| b[2].parse::<f64>().unwrap().total_cmp(&a[2].parse().unwrap()));
+    assert_eq!(list_cells(&predict("--alerts 3%").0), lines[..3]);
+
+    let edit = |file: &str, change: &dyn Fn(&mut Vec<String>)| {
+        let table = read(&world, file);
+        let line = |line: Vec<&str>| {
+            let mut cells = line.into_iter().map(str::to_owned).collect();
+            change(&mut cells);
+            format!("\n{}", cells.join(","))
+        };
+        let rows = String::from_iter(list_cells(&table).into_iter().map(line));
+        world.write(file, &format!("{}{rows}", table.lines().next().unwrap()));
+    };
+    edit("bank1.csv", &|cells| cells[0].insert_str(0, "000"));
+    edit("bank2.csv", &|cells| cells[1] = format!("\"{}, Firm\"", &cells[1][5..]));
+    edit("bank3.csv", &|cells| cells[2] = cells[2].replace('0', ""));
+    edit("new.csv", &|cells| cells[5] += ".0");
+    assert_eq!(predict(""), (scores.clone(), said.clone()));
+    edit("new.csv", &|cells| cells[9] = cells[9].replace('.', ""));
+    assert_says(&predict("").1, &["units.settlement_amount = 0.01"]);
+    world.write("new.csv", &read(&world, "new.csv").replace("settlement_amount", "Cents"));
+    world.write("own.toml", "rename.Cents = 'settlement_amount'\nunits.Cents = 0.01");
+    assert_eq!(predict("--schema own.toml"), (scores, said));
+    edit("bank3.csv", &|cells| cells[1] += " Ltd");
+    assert_says(&predict("--schema own.toml").1, &["bank3: ", "payees never have the name"]);
+}
+
 /// A forest that its parties have trained across the services.
 struct Consortium {
     world: Testbed,
@@ -119,7 +217,10 @@ impl Consortium {
     fn train(limits: &str) -> Self {
         let mut world = write_tables();
         let urls = serve(&mut world, None);
-        let flags = format!("--payments network {} --exact --rounds 3 {limits}", BANKS.join(" "));
+        let flags = format!(
+            "--payments network {} --model forest --exact --rounds 3 {limits}",
+            BANKS.join(" ")
+        );
         let training = create(&world, &flags);
         let mut all = Self { world, urls, training: training.clone() };
         all.start_banks(&training);
@@ -220,6 +321,10 @@ fn a_bank_pays_for_a_training_before_its_flags_leave() {
     assert_eq!(all.world.run("party budget --store bank0 --json"), spent);
 
     let second = create(&all.world, &flags);
+    let larger = create(&all.world, &format!("{flags} --epsilon 0.1 --max-queries 2000000"));
+    let bank = all.take_part("bank0", &larger, "bank0.csv --check");
+    assert_says(&all.world.fail(&bank), &["add --max-queries 2000000"]);
+    all.world.run(&format!("{bank} --max-queries 2000000"));
     let poor = all.take_part("bank0", &second, "bank0.csv --max-epsilon 5");
     assert_says(&all.world.fail(&poor), &["BUDGET_SPENT"]);
 }
@@ -292,7 +397,8 @@ fn a_stored_forest_keeps_its_model_and_its_counts() {
     serve(&mut world, Some(urls.clone()));
     let mut all = Consortium { training: read(&world, "job"), world, urls };
     all.world.write("bank2.csv", &read(&all.world, "bank0.csv"));
-    let (verdicts, _) = all.score(&[[4, 9], [4, 9], [3, 7], [0, 2], [0, 5], [6, 8]]);
+    let (verdicts, said) = all.score(&[[4, 9], [4, 9], [3, 7], [0, 2], [0, 5], [6, 8]]);
+    assert_says(&said, &["it needs a new training"]);
     assert_eq!(verdicts[..3], ["low", ACCOUNT_IS_FULL, "high"]);
     assert_says(&all.world.log("bank2"), &["the table lacks"]);
 }

@@ -25,7 +25,7 @@ fn copy_examples() -> Testbed {
 }
 
 /// Returns the arguments of a protocol's command in the README's table, as a shell expands them.
-fn read_command(protocol: &str) -> String {
+pub(super) fn read_command(protocol: &str) -> String {
     let start = format!("| [{protocol}]");
     let row = include_str!("../../../README.md").lines().find(|line| line.starts_with(&start));
     let command = row.unwrap().split('`').nth(1).unwrap().strip_prefix("quorate ").unwrap();

@@ -1,10 +1,11 @@
 //! A bank's process: it counts the accounts of each query in the forest's ledger, and encrypts their classes.
 
 use anyhow::Context as _;
-use quorate_client::internal::{Arrival, LabelJob, code_key};
+use quorate_client::internal::{Arrival, LabelJob, RequestedAccounts};
 use quorate_client::payments::bank::AccountBook;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_protocols::pv4fad::Side;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Signed, decode, decode_own, encode};
 
@@ -12,7 +13,7 @@ use super::Progress;
 use super::letters::{Content, KeyOffer, LABELS_PER_KEY, LIMIT_REACHED, Letter, send};
 use crate::bank::{TfhePublicKey, encrypt_classes};
 use crate::table::Answers;
-use crate::wire::{AskedAccount, Header, MessageKind, asked_accounts};
+use crate::wire::{AskedAccount, Header, MessageKind, asked_accounts, side_byte};
 
 /// A question under a key that the key holder has made for it.
 struct Question {
@@ -64,7 +65,7 @@ impl Question {
             return Ok(Err(Rejection::new(Code::BudgetSpent, LIMIT_REACHED)));
         }
         let answer = encrypt_classes(&self.key, book, self.header, &self.rows)?;
-        let accounts = Vec::from_iter(self.rows.iter().map(|row| code_key(&row.account)));
+        let accounts = Vec::from_iter(self.rows.iter().map(|row| job.rules.identify_account(&row.account)));
         let stored = encode(&(Some(asked), &answer, count));
         Ok(job.save(&record, stored, &accounts).await?.map(|()| answer))
     }
@@ -72,15 +73,19 @@ impl Question {
 
 pub(super) async fn run(
     mut job: LabelJob<'_>,
-    book: &AccountBook,
+    book: AccountBook,
     progress: Progress,
 ) -> anyhow::Result<()> {
+    let (book, mut asked) = (&book.under(job.rules), RequestedAccounts::default());
     let network = job.spec().network.clone();
     let holder = job.find_keys(job.spec().find_key_holder().context("no key holder")?)?.verify;
     progress.say("progress", "answering the network's queries");
     loop {
         let letter = match job.receive(job.patience()).await? {
-            Arrival::Ended(outcome) => return Ok(job.end(&outcome).await?),
+            Arrival::Ended(outcome) => {
+                asked.count().list_warnings().iter().for_each(|doubt| progress.say("warning", doubt));
+                return Ok(job.end(&outcome).await?);
+            }
             Arrival::Letter(from, bytes) if from == network => decode::<Letter>(&bytes).ok(),
             Arrival::Letter(..) | Arrival::Nothing => None,
         };
@@ -89,8 +94,8 @@ pub(super) async fn run(
         };
         let answer = match Question::check(job.id(), &holder, &offer, &ask) {
             Ok(question) => {
-                let doubt = book.doubt(question.rows.iter().map(|row| row.account.as_str()));
-                doubt.inspect(|doubt| progress.say("warning", doubt));
+                let side = if question.header.detail == side_byte(Side::Ordering) { Side::Ordering } else { Side::Beneficiary };
+                question.rows.iter().for_each(|row| asked.add(book, side, &row.account, &row.name));
                 question.answer(&job, book, hash_parts("quorate/tfhe-ask/1", &[&ask])).await?
             }
             Err(rejection) => Err(rejection),
@@ -104,7 +109,6 @@ pub(super) async fn run(
 #[cfg(test)]
 mod tests {
     use quorate_crypto::keys::Identity;
-    use quorate_protocols::pv4fad::Side;
 
     use super::*;
     use crate::parameters::DIMENSION;

@@ -132,6 +132,7 @@ impl TableFlags {
         self.data.metadata().with_context(|| format!("cannot read {}", self.data.display()))?;
         let schema =
             self.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
+        let schema = schema.to_payments()?;
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own) = (schema.declare_zones(source.options), schema.file.own());
         let party = self.party.connect(Some(&self.key_holder)).await?;
@@ -174,7 +175,7 @@ impl Role {
                         party.name()
                     );
                 };
-                bank::run(table.party.join(&party).await?, &book, table.party.progress()).await
+                bank::run(table.party.join(&party).await?, book, table.party.progress()).await
             }),
             Self::Network { table, labels, threshold } => runtime()?.block_on(async {
                 anyhow::ensure!((0.0..=1.0).contains(threshold), "--threshold must be from 0 to 1");

@@ -23,7 +23,7 @@ use tokio::task::block_in_place;
 use super::Progress;
 use super::letters::{Content, KeyOffer, LABELS_PER_KEY, LIMIT_REACHED, Letter, send};
 use crate::network::{EncryptedRow, Network, RowSide, TfheQuery};
-use crate::table::{AnswerTable, of_greater};
+use crate::table::AnswerTable;
 use crate::wire::{AskedAccount, MAX_TEXT, QueryId};
 
 /// How often a batch is asked, if the key holder restarts in its middle.
@@ -144,7 +144,7 @@ impl LabelRun<'_> {
         let mut id = [0; 16];
         os_rng().fill_bytes(&mut id);
         let (offer, network) = self.fetch_key(id).await?;
-        let accounts = Vec::from_iter(rows.iter().flat_map(|(payment, _)| name_accounts(payment)));
+        let accounts = Vec::from_iter(rows.iter().flat_map(|(payment, _)| name_accounts(payment, self.job.rules)));
         self.job.save("asked", id.to_vec(), &accounts).await??;
         let side = |bank: &str, account: &str, name: &str| RowSide {
             bank: (0..)
@@ -237,12 +237,13 @@ pub(super) async fn run(
     for ((line, new), rating) in lines.iter_mut().zip(&file.new).zip(ratings) {
         line.alone = rating.map(|rating| rating.alone);
         if let (Ok(payment), Some(rating), true) = (&new.payment, rating, line.note.is_empty()) {
-            rows.push((payment, AnswerTable::labels(&of_greater(&rating.by_class), least)));
+            rows.push((payment, AnswerTable::labels(&rating.by_pair, least)));
             open.push(line);
         }
     }
     let holder = job.spec().find_key_holder().context("no key holder")?.clone();
-    let mut run = LabelRun { job, holder, absent: BTreeSet::new() };
+    let absent = job.spec().banks.iter().filter(|bank| job.find_keys(bank).is_err()).cloned().collect();
+    let mut run = LabelRun { job, holder, absent };
     let batches = rows.chunks(LABELS_PER_KEY).zip(open.chunks_mut(LABELS_PER_KEY));
     for (number, (batch, lines)) in batches.enumerate() {
         let record = format!("labels-{number}");

@@ -1,11 +1,16 @@
 //! `quorate bench payments`: what banks' findings are worth, and what noise costs, in the clear.
 
+use std::collections::HashMap;
 use std::io::Write as _;
 use std::num::NonZeroU32;
 
 use anyhow::ensure;
+use quorate_client::internal::{
+    ForestSeeds, PaymentFile, PaymentRules, PaymentsTraining, plan_in_clear,
+};
+use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::features::FeatureMatrix;
-use quorate_client::payments::generate::PaymentsSpec;
+use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
 use quorate_client::payments::reference::plaintext::{self, PlainCounts, Sample, forest_spec};
 use quorate_protocols::pv4fad::forest::{ForestSpec, Severity};
 use rand_chacha::ChaCha20Rng;
@@ -58,7 +63,10 @@ struct WithNoise {
     epsilon: f64,
     /// Standard deviation of the noise in each opened count.
     sigma: f64,
+    /// The paper's forest.
     auprc: f64,
+    /// The method by accounts.
+    auprc_accounts: f64,
 }
 
 /// Areas under precision-recall curves, over the payments of the test days.
@@ -73,7 +81,9 @@ struct PrecisionAreas {
     auprc_network_model: f64,
     /// Network and banks, without noise.
     auprc_private: f64,
-    /// The same where an account counts in as few payments as with noise.
+    /// The method by accounts, without noise.
+    auprc_accounts: f64,
+    /// The forest where an account counts in as few payments as with noise.
     auprc_limited: f64,
     /// A random forest over all columns in one place.
     auprc_pooled: f64,
@@ -120,17 +130,22 @@ pub fn run(args: &BenchPayments) -> anyhow::Result<()> {
         write!(
             out,
             "{seed:8} network {:.3} (its model {:.3})  banks {:.3}  private {:.3} (limited \
-             {:.3})  pooled {:.3} (boosted {:.3}) ",
+             {:.3})  accounts {:.3}  pooled {:.3} (boosted {:.3}) ",
             figures.auprc_network,
             figures.auprc_network_model,
             figures.auprc_banks,
             figures.auprc_private,
             figures.auprc_limited,
+            figures.auprc_accounts,
             figures.auprc_pooled,
             figures.auprc_pooled_boosted
         )?;
         for noisy in &figures.with_noise {
-            write!(out, " epsilon {} {:.3}", noisy.epsilon, noisy.auprc)?;
+            write!(
+                out,
+                " epsilon {} {:.3} (accounts {:.3})",
+                noisy.epsilon, noisy.auprc, noisy.auprc_accounts
+            )?;
         }
         writeln!(out)?;
     }
@@ -169,7 +184,32 @@ fn measure(args: &BenchPayments) -> anyhow::Result<PaymentsBenchReport> {
 
 fn figures(args: &BenchPayments, seed: u64) -> anyhow::Result<(PrecisionAreas, ForestSpec)> {
     let &BenchPayments { rows, banks, anomaly_rate, .. } = args;
-    let sample = Sample::generate(PaymentsSpec { rows, banks, seed, anomaly_rate })?;
+    let source = SyntheticPayments::new(PaymentsSpec { rows, banks, seed, anomaly_rate })?;
+    let mut books =
+        HashMap::from_iter(source.banks().map(|(bank, rows)| (bank, AccountBook::new(&rows))));
+    let payments = Vec::from_iter(source.days().flatten().map(|(payment, _)| payment));
+    let sample = Sample::new(&payments, &books);
+    // The generator's payments are in order of time, and a file spells its banks as their parties.
+    let mut file = PaymentFile::split(payments, sample.test.len());
+    books = books.into_iter().map(|(bank, book)| (bank.to_lowercase(), book)).collect();
+    let (job, exact) = plan_in_clear(books.keys(), false, None)?;
+    let seeds = ForestSeeds { joint: stream(seed, "forest"), alone: seed };
+    let (training, listed) =
+        PaymentsTraining::new(&mut file, (&job, &exact), seeds, PaymentRules::Current)?;
+    let by_accounts = |epsilon: Option<f64>| {
+        let (_, params) =
+            plan_in_clear(books.keys(), false, epsilon.map(|epsilon| (epsilon, DELTA)))?;
+        let model = training.finish_in_clear(
+            &listed,
+            &books,
+            &params,
+            stream(seed, &format!("accounts {epsilon:?}")),
+        )?;
+        let later =
+            model.score_in_clear(&file, &books)?.into_iter().map(|line| line.score.unwrap_or(0.0));
+        let scores = Vec::from_iter(std::iter::repeat_n(0.0, sample.training.len()).chain(later));
+        anyhow::Ok(sample.average_precision(&scores))
+    };
     let own = sample.forest_scores(&sample.columns, seed);
     let pooled = sample.pooled(&sample.columns);
     let findings = sample.pooled(&FeatureMatrix::default());
@@ -187,7 +227,12 @@ fn figures(args: &BenchPayments, seed: u64) -> anyhow::Result<(PrecisionAreas, F
         let sigma = plaintext::sigma(&limited.forest, args.most_rows, epsilon, DELTA);
         let mut rng = ChaCha20Rng::from_seed(stream(seed, &format!("noise {epsilon}")));
         let auprc = area(&limited.with_noise(sigma, &mut rng)?, &full);
-        with_noise.push(WithNoise { epsilon, sigma, auprc });
+        with_noise.push(WithNoise {
+            epsilon,
+            sigma,
+            auprc,
+            auprc_accounts: by_accounts(Some(epsilon))?,
+        });
     }
     let figures = PrecisionAreas {
         seed: Some(seed),
@@ -195,6 +240,7 @@ fn figures(args: &BenchPayments, seed: u64) -> anyhow::Result<(PrecisionAreas, F
         auprc_network: area(&trained.without_banks(), &|_| Severity::Clean),
         auprc_network_model: sample.average_precision(&own),
         auprc_private: area(&trained, &full),
+        auprc_accounts: by_accounts(None)?,
         auprc_limited: area(&limited, &full),
         auprc_pooled: sample.average_precision(&sample.forest_scores(&pooled, seed)),
         auprc_pooled_boosted: sample.average_precision(&sample.boosted_scores(&pooled)),
@@ -219,6 +265,9 @@ fn mean(seeds: &[PrecisionAreas]) -> PrecisionAreas {
         epsilon: first.epsilon,
         sigma: first.sigma,
         auprc: mean(&|figures| figures.with_noise.get(place).map_or(f64::NAN, |noisy| noisy.auprc)),
+        auprc_accounts: mean(&|figures| {
+            figures.with_noise.get(place).map_or(f64::NAN, |noisy| noisy.auprc_accounts)
+        }),
     });
     PrecisionAreas {
         seed: None,
@@ -227,6 +276,7 @@ fn mean(seeds: &[PrecisionAreas]) -> PrecisionAreas {
         auprc_network: mean(&|figures| figures.auprc_network),
         auprc_network_model: mean(&|figures| figures.auprc_network_model),
         auprc_private: mean(&|figures| figures.auprc_private),
+        auprc_accounts: mean(&|figures| figures.auprc_accounts),
         auprc_limited: mean(&|figures| figures.auprc_limited),
         auprc_pooled: mean(&|figures| figures.auprc_pooled),
         auprc_pooled_boosted: mean(&|figures| figures.auprc_pooled_boosted),
@@ -254,7 +304,8 @@ mod tests {
         }
     }
 
-    const NAMES: [&str; 7] = [
+    const NAMES: [&str; 8] = [
+        "auprc_accounts",
         "auprc_network",
         "auprc_network_model",
         "auprc_banks",

@@ -130,7 +130,8 @@ class Party:
     `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
     trees or adds noise with an epsilon of at most 10. `max_sealed_trainings` limits the sealed trainings until the
     table changes in at least 300 rows. Each one leaks more to a party that invents rows, and no number is safe. With
-    `require_verified`, the party leaves a job whose totals it cannot verify.
+    `require_verified`, the party leaves a job whose totals it cannot verify. `max_queries` is the most payments that
+    a model trained with this bank may score, by default 1,048,576.
 
     `data_set` names the party's rows, such as a month. Each data set has its own privacy budget. With
     `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal
@@ -155,6 +156,7 @@ class Party:
         require_privacy: bool = False,
         require_sealed: bool = False,
         max_sealed_trainings: int | None = None,
+        max_queries: int | None = None,
         require_verified: bool = False,
         max_epsilon: float | None = None,
         data_set: str | None = None,
@@ -184,6 +186,7 @@ class Party:
                 "require_privacy": require_privacy,
                 "require_sealed": require_sealed,
                 "max_sealed_trainings": max_sealed_trainings,
+                "max_queries": max_queries,
                 "require_verified": require_verified,
                 "max_epsilon": max_epsilon,
                 "data_set": data_set,

@@ -69,7 +69,7 @@ class JoinedModel(_PackedModel):
 
 @dataclass(frozen=True)
 class PaymentsModel(_PackedModel):
-    """A fraud forest, as `train_payments` returns it. It holds the training's account numbers."""
+    """A fraud model, as `train_payments` returns it. It holds the training's account numbers."""
 
     def scores(self, payments: Any, accounts: Mapping[str, Any]) -> PaymentScores:
         """Returns a score or a note for every payment, in their order.
@@ -123,15 +123,15 @@ def train_payments(
     schema: str | PathLike[str] | None = None,
     **flags: Any,
 ) -> PaymentsModel:
-    """Trains a fraud forest on a network's labelled payments, and prints its gain over the network alone.
+    """Trains a fraud model on a network's labelled payments, and prints its gain over the network alone.
 
     All roles run on this machine, so the call protects nothing.
 
     Args:
         payments: The network's frame or file.
         accounts: Each bank's frame or file, by the bank's name in the payments.
-        schema: File whose keys `rename`, `values` and `units` map the tables' columns.
-        flags: Other flags of `quorate train`, such as `epsilon=2` or `exact=True`.
+        schema: File whose keys `rename`, `values`, `units` and `zones` map the tables' columns.
+        flags: Other flags of `quorate train`, such as `epsilon=2`, `exact=True` or `model="forest"`.
     """
     with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
         folder, inherited = Path(name), list[int]()

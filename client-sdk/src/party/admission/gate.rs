@@ -22,6 +22,8 @@ pub(super) struct Gate<'a> {
     pub(super) party: &'a Name,
     pub(super) owner: &'a OwnerRules,
     pub(super) minima: &'a AcceptancePolicy,
+    /// As [`StoredFacts::authorities`].
+    pub(super) authorities: (usize, &'a Name),
     pub(super) store: &'a Store,
     pub(super) accountant: &'a Accountant,
 }
@@ -51,6 +53,7 @@ impl Gate<'_> {
         StoredFacts {
             party,
             minima,
+            authorities: (self.authorities.0, self.authorities.1.clone()),
             is_new: false,
             has_unknown_start: false,
             beyond_limit: None,

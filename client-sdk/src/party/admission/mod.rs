@@ -53,7 +53,8 @@ impl AdmittedJob {
 impl<'a> Gate<'a> {
     fn of(party: &'a PartyCore, owner: &'a OwnerRules, trusted: &'a Trusted) -> Self {
         let (store, accountant) = (&party.store, &party.ledgers);
-        Self { party: &party.name, owner, minima: &trusted.minima, store, accountant }
+        let authorities = (trusted.authorities.len(), &trusted.first);
+        Self { party: &party.name, owner, minima: &trusted.minima, authorities, store, accountant }
     }
 }
 

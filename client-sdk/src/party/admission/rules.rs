@@ -8,7 +8,7 @@ use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::sealed::check_sealed_policy;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{Schema, Workload, WorkloadKind};
+use quorate_protocols::workload::{MAX_QUERIED, Schema, Workload, WorkloadKind};
 
 use crate::learn::identifiers::refuse_identifiers;
 use crate::party::PartyError;
@@ -19,6 +19,8 @@ pub(super) struct StoredFacts {
     pub(super) party: Name,
     /// The owner's minimums, with the keys of the party's authorities.
     pub(super) minima: AcceptancePolicy,
+    /// How many authorities the party has, and the one that serves threshold schemes.
+    pub(super) authorities: (usize, Name),
     /// Whether the party has not joined the job yet.
     pub(super) is_new: bool,
     /// Whether the job continues from sealed trees that this party has not trained.
@@ -62,6 +64,8 @@ pub(super) const RULES: &[Rule] = &[
     Rule { name: "O14", binds: Binds::NewJobs, check: reject_lone_party },
     Rule { name: "O15", binds: Binds::AllJobs, check: require_named_key_holder },
     Rule { name: "O16", binds: Binds::AllJobs, check: require_known_forest },
+    Rule { name: "O17", binds: Binds::AllJobs, check: require_authorities },
+    Rule { name: "O18", binds: Binds::NewJobs, check: limit_queries },
 ];
 
 /// Returns the objection of the first of the `rules` that has one.
@@ -320,4 +324,35 @@ fn require_known_forest(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts
     let Some(forest) = stored.forest.as_ref().filter(|_| !is_holder) else { return Ok(()) };
     let requires_noise = stored.minima.require_noise || owner.requires_sealing();
     Ok(ForestLedger::admit(forest.as_ref(), job, requires_noise)?)
+}
+
+/// # Security
+/// A job without one of the party's authorities evades that one's budgets and differencing guard. A
+/// threshold scheme has only one, which must therefore be in every job.
+fn require_authorities(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
+    let (all, first) = &stored.authorities;
+    match job.authorities.as_slice() {
+        named if named.len() >= *all => Ok(()),
+        [only] if (job.is_threshold() || job.is_payments()) && only.name == *first => Ok(()),
+        [only] if job.is_threshold() || job.is_payments() => refuse(format!(
+            "the job's only authority is {}, but {first} holds this party's earlier sums; ask the aggregator's \
+             operator to use no authority whose name sorts before {first}",
+            only.name
+        )),
+        named => refuse(format!("{} authorities, at least {all} are required here", named.len())),
+    }
+}
+
+/// A scoring job repeats the limits of its training, so only that needs the bank's consent.
+fn limit_queries(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
+    let Workload::Payments(spec) = &job.workload else { return Ok(()) };
+    let (wanted, most) = (spec.queries.total, owner.max_queries.unwrap_or(MAX_QUERIED));
+    if wanted <= most || spec.only_scores() || spec.network == stored.party {
+        return Ok(());
+    }
+    // The owner can still agree, so the party does not leave the job.
+    Err(PartyError::Config(format!(
+        "the job lets {} score {wanted} payments, but this bank allows {most}; if you agree, add --max-queries {wanted}",
+        spec.network
+    )))
 }

@@ -7,7 +7,7 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use quorate_models::internal::{Remark, find_scaling_fault};
+use quorate_models::internal::{PaymentRules, Remark, find_scaling_fault};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{ColumnRole, Schema, Workload, WorkloadKind};
@@ -16,11 +16,12 @@ use super::gate::Gate;
 use super::rules::hides_party;
 use crate::api::Hex32;
 use crate::learn::LearnError;
-use crate::party::data::JobInput;
+use crate::party::data::{JobInput, NoColumn};
 use crate::party::finding::TableFinding;
 use crate::party::own_checks::read_table;
 use crate::party::owner_rules::OwnerRules;
 use crate::party::payments::kept::foretell;
+use crate::party::payments::rules::load_rules;
 use crate::party::records::MACHINE;
 use crate::party::{DataSource, PartyCore, PartyError, off_thread};
 use crate::ports::compute;
@@ -43,6 +44,16 @@ impl<'a> TableCheck<'a> {
     ) -> anyhow::Result<Self> {
         let owner = party.rules_for(&manifest.hash());
         owner.to_reading()?.apply(&mut source.options, &mut source.own);
+        if manifest.is_payments()
+            && load_rules(&party.store, manifest).await? == PaymentRules::Current
+        {
+            let mut schema = owner.own_schema().map(|own| (**own).clone()).unwrap_or_default();
+            let (file, own) = (&mut schema.file, source.own);
+            (file.rename, file.values, file.units) = (own.rename, own.values, own.units);
+            let schema = schema.to_payments().map_err(|error| NoColumn(error.to_string()))?;
+            (source.options, source.own) =
+                (schema.declare_zones(source.options), schema.file.own());
+        }
         reject_table_as_vectors(&owner, manifest, &source).await?;
         source.clone().has_columns(&party.name, manifest).await?;
         Ok(Self { party, owner, manifest, source })

@@ -1,22 +1,22 @@
 //! The bank's side: it answers what the network asks, from its accounts.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_crypto::threshold::KeySecret;
-use quorate_models::internal::code_key;
+use quorate_models::internal::{PaymentRules, RequestedAccounts};
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::machine::{AuditEvent, Output};
-use quorate_protocols::pv4fad::bank::{BankJob, BankTools};
-use quorate_protocols::pv4fad::messages::RelayedMessage;
+use quorate_protocols::pv4fad::bank::{Accounts as _, BankJob, BankTools};
+use quorate_protocols::pv4fad::messages::{JoinPart, RelayedMessage};
 use quorate_protocols::pv4fad::{JobTools, PaymentsJob};
 use quorate_protocols::round::aggregator::Outcome;
 
 use super::super::event::elapsed_ms;
 use super::super::job::JoinedJob;
-use super::super::{PartyError, PartyEvent};
+use super::super::{PartyCore, PartyError, PartyEvent};
 use super::limits::book_accounts;
+use super::rules::load_rules;
 use super::stored_role::{Committed, PaymentsOutput, StoredRole};
 use super::{PaymentsFinished, PreparedJobKey, off_thread};
 use crate::accountant::BudgetError;
@@ -35,7 +35,46 @@ struct BankResources {
     share: KeySecret,
     book: AccountBook,
     kept: JobBlobs,
-    has_doubted: AtomicBool,
+    rules: PaymentRules,
+}
+
+/// Tells the bank's owner how well its table matches the requested accounts.
+#[derive(Default)]
+struct MatchReport {
+    accounts: RequestedAccounts,
+    has_warned: bool,
+}
+
+impl MatchReport {
+    fn add(&mut self, book: &AccountBook, message: &RelayedMessage) -> Option<()> {
+        let (side, accounts) = match message {
+            RelayedMessage::QueryAsk(_, asked) => {
+                asked.peek().ok().map(|own| (own.side, own.accounts))?
+            }
+            RelayedMessage::JoinPart(part) => {
+                let JoinPart { side, rows, .. } = part.peek().ok()?;
+                (
+                    side,
+                    rows.into_iter()
+                        .filter(|row| !row.is_padding())
+                        .map(|row| row.account)
+                        .collect(),
+                )
+            }
+            _ => return None,
+        };
+        accounts.iter().for_each(|own| self.accounts.add(book, side, &own.account, &own.name));
+        Some(())
+    }
+
+    fn warn(&mut self, party: &PartyCore) {
+        if !self.has_warned {
+            for detail in self.accounts.count().list_warnings() {
+                self.has_warned = true;
+                party.report(&PartyEvent::DataNote { detail });
+            }
+        }
+    }
 }
 
 /// Returns whether the bank has handled a letter of `job`. Its first stored step only starts the machine.
@@ -59,13 +98,18 @@ pub(super) async fn run(
         Ok((bank?, Vec::new()))
     };
     let mut role = StoredRole::open(party, (BANK, &run.id), job.clone(), fresh).await?;
-    let (kept, has_doubted) = (role.kept.clone(), AtomicBool::new(false));
-    let tools = Arc::new(BankResources { keys, share, book, kept, has_doubted });
+    let (kept, rules) = (role.kept.clone(), load_rules(&party.store, &run.manifest).await?);
+    let tools = Arc::new(BankResources { keys, share, book: book.under(rules), kept, rules });
+    let mut report = MatchReport::default();
     let outcome = loop {
         let sent = role.send().await?;
         let mail = role.collect(Duration::from_millis(MAX_WAIT_MS), &sent).await?;
         for (number, letter) in &mail.letters {
             if let Some(message) = role.read(*number, letter).await? {
+                report.add(&tools.book, &message);
+                if matches!(message, RelayedMessage::JoinEnd(_)) {
+                    report.warn(party);
+                }
                 answer(run, &mut role, &tools, *number, message).await?;
             }
         }
@@ -73,6 +117,8 @@ pub(super) async fn run(
             break outcome;
         }
     };
+    report.warn(party);
+    party.report(&PartyEvent::AccountsMatched(report.accounts.count()));
     end(run, &role, &outcome).await?;
     Ok(PaymentsFinished { outcome, network: None })
 }
@@ -87,7 +133,8 @@ async fn answer(
 ) -> Result<(), PartyError> {
     let start = Instant::now();
     let name = message.name().to_owned();
-    let (machine, identity) = (role.machine().clone(), Arc::clone(&role.party.keys.identity));
+    let machine = role.machine().clone().count_as_before(tools.rules == PaymentRules::Earlier);
+    let identity = Arc::clone(&role.party.keys.identity);
     let shared = Arc::clone(tools);
     let (message, stepped) = off_thread(move || {
         let (key, values) = (&shared.keys.choice, shared.keys.values.as_ref());
@@ -101,17 +148,17 @@ async fn answer(
     let has_ledger = ForestLedger::identify(&run.manifest).is_some();
     // The bank has paid for such a training when it opened the ledger.
     said.retain(|output| !(has_ledger && matches!(output, Output::Charge(_))));
-    if let Some(detail) = doubt_book(&tools.book, &message)
-        && !tools.has_doubted.swap(true, Ordering::Relaxed)
-    {
-        role.party.report(&PartyEvent::DataNote { detail });
-    }
     let before = role.machine().clone();
     let accounts = match &message {
         RelayedMessage::QueryAsk(_, asked)
             if next.count_selections() > before.count_selections() && has_ledger =>
         {
-            asked.peek()?.accounts.iter().map(|account| code_key(&account.account)).collect()
+            asked
+                .peek()?
+                .accounts
+                .iter()
+                .map(|own| tools.book.normalise_number(&own.account).to_string())
+                .collect()
         }
         _ => Vec::new(),
     };
@@ -140,20 +187,6 @@ async fn answer(
     }
     role.party.report(&PartyEvent::Handled { message: name, ms: elapsed_ms(start) });
     Ok(())
-}
-
-/// Returns a warning for the bank's owner if the `book` lacks most accounts of a `message`.
-fn doubt_book(book: &AccountBook, message: &RelayedMessage) -> Option<String> {
-    let accounts = match message {
-        RelayedMessage::QueryAsk(_, asked) => asked.peek().ok()?.accounts,
-        // Only payees have names, and padding has none.
-        RelayedMessage::JoinPart(part) => {
-            let rows = part.peek().ok()?.rows.into_iter();
-            rows.map(|row| row.account).filter(|account| !account.name.is_empty()).collect()
-        }
-        _ => return None,
-    };
-    book.doubt(accounts.iter().map(|account| account.account.as_str()))
 }
 
 /// Erases lists, answers and the share of the key.

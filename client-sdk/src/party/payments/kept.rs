@@ -1,12 +1,11 @@
 //! The network in the jobs of a kept forest: it trains and stores the model, or loads it, and gives every new payment a line.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use quorate_crypto::merkle::Hash;
 use quorate_models::internal::{
-    ForestTraining, PaymentFile, PaymentScore, PaymentsModel, compare_scores, count_unscored,
-    find_count_sigma,
+    ListedRows, PaymentFile, PaymentScore, PaymentsModel, PaymentsTraining, compare_scores,
+    count_unscored, find_count_sigma,
 };
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{Manifest, Outcome};
@@ -22,6 +21,8 @@ use super::super::{PartyError, PartyEvent};
 use super::limits::{find_excess, name_accounts, warn_of_excess};
 use super::network::NetworkRun;
 use super::plan::{PlannedQuery, QueryRows, TrainingRows, draw_seeds, group_queries, tabulate};
+use super::presence::report_while;
+use super::rules::load_rules;
 use super::{NetworkFinished, PreparedJobKey, locate_run, off_thread};
 use crate::store::{Batch, Store, StoreError};
 
@@ -56,12 +57,13 @@ impl RunPlan {
     ) -> Result<(Self, Vec<String>), PartyError> {
         let model = if spec.only_scores() { load_model(store, job).await? } else { None };
         // A file that also has the training's days would spend the limits on those.
-        let (old, asked): (Vec<_>, Vec<_>) = file.list_readable().partition(|(place, payment)| {
+        let (old, asked): (Vec<_>, Vec<_>) = file.list_asked().partition(|(place, payment)| {
             file.new[*place].label.is_some() && model.as_ref().is_some_and(|m| m.covers(payment))
         });
         let payments = Vec::from_iter(asked.iter().map(|(_, payment)| *payment));
         let excess = find_excess(store, job, spec.queries, &payments).await?;
-        let warnings = warn_of_excess(spec, file, &excess);
+        let mut warnings = warn_of_excess(spec, file, &excess);
+        warnings.extend(model.iter().flat_map(|model| model.list_warnings(file)));
         let why = "the payment has a label and is not newer than the training";
         let old = old.into_iter().map(|(place, _)| (place, why.to_owned()));
         let excess = asked.iter().zip(excess).filter_map(|((place, _), why)| Some((*place, why?)));
@@ -130,13 +132,21 @@ pub(in crate::party) async fn foretell(
     }
 }
 
-fn locate_model(job: &Manifest) -> String {
-    ForestLedger::identify(job).map(|forest| format!("{forest}/model")).unwrap_or_default()
+/// Each format has its own record, so that an earlier version finds none instead of a damaged one.
+fn locate_model(job: &Manifest, format: u32) -> String {
+    let name = if format == 1 { "model".to_owned() } else { format!("model-{format}") };
+    ForestLedger::identify(job).map(|forest| format!("{forest}/{name}")).unwrap_or_default()
 }
 
 async fn load_model(store: &Store, job: &Manifest) -> Result<Option<PaymentsModel>, StoreError> {
-    let stored = store.get_record(FOREST_DATA, &locate_model(job)).await?;
-    stored.map(|bytes| decode_own(&bytes).map_err(|_| StoreError::BadNumber)).transpose()
+    for format in [PaymentsModel::FORMAT, 1] {
+        if let Some(stored) = store.get_record(FOREST_DATA, &locate_model(job, format)).await? {
+            return PaymentsModel::decode(format, &stored)
+                .map(Some)
+                .map_err(|_| StoreError::BadNumber);
+        }
+    }
+    Ok(None)
 }
 
 pub(super) async fn require_model(
@@ -144,7 +154,10 @@ pub(super) async fn require_model(
     job: &Manifest,
 ) -> Result<PaymentsModel, PartyError> {
     let why = "the training of this forest has not finished here; train again";
-    Ok(load_model(store, job).await?.ok_or_else(|| Rejection::new(Code::PartyLeft, why))?)
+    let model =
+        load_model(store, job).await?.ok_or_else(|| Rejection::new(Code::PartyLeft, why))?;
+    model.warn_of_age().inspect(|warning| tracing::warn!("{warning}"));
+    Ok(model)
 }
 
 pub(super) fn unfit(error: impl std::fmt::Display) -> PartyError {
@@ -157,54 +170,62 @@ pub(super) async fn run(
     spec: &PaymentsJobSpec,
     job: PaymentsJob,
     keys: Arc<PreparedJobKey>,
-    file: PaymentFile,
+    mut file: PaymentFile,
 ) -> Result<ForestEnd, PartyError> {
-    let (store, manifest, file) = (&run.party.store, &*run.manifest, Arc::new(file));
+    let (party, store, manifest) = (run.party, &run.party.store, &*run.manifest);
     let mut lines = RunPlan::begin(store, manifest, spec, &file).await?;
-    let asked = file.list_readable().filter(|(place, _)| lines[*place].note.is_empty());
+    let asked = file.list_asked().filter(|(place, _)| lines[*place].note.is_empty());
     let queries = group_queries(&job, asked)?;
-    let (identity, of, all) =
-        (Arc::clone(&run.party.keys.identity), job.clone(), Arc::clone(&file));
-    let trains = !spec.only_scores();
+    let (identity, of, own) = (Arc::clone(&party.keys.identity), job.clone(), spec.clone());
+    let rules = load_rules(store, manifest).await?;
     let prepared = off_thread(move || {
         let (seeds, _) = draw_seeds(&of, &identity)?;
-        let training =
-            trains.then(|| ForestTraining::new(&all.training, &HashMap::new(), &of, seeds));
-        let training = training.transpose().map_err(unfit)?;
-        Ok((TrainingRows::new(&of, &identity, training.as_ref(), &all.training)?, training))
+        let (training, listed) = match own.only_scores() {
+            true => (None, ListedRows::default()),
+            false => {
+                let (training, listed) =
+                    PaymentsTraining::new(&mut file, (&own, &of), seeds, rules).map_err(unfit)?;
+                (Some(training), listed)
+            }
+        };
+        Ok((Arc::new(TrainingRows::new(&of, &identity, listed)?), training, Arc::new(file)))
     });
-    let (rows, training) = super::leave_if_unfit(run, prepared.await?).await?;
-    let mut course = NetworkRun::open(run, job, keys, Arc::new(rows)).await?;
+    let prepared = report_while(party, "training the network's own model", prepared).await?;
+    let (rows, training, file) = super::leave_if_unfit(run, prepared).await?;
+    let mut course = NetworkRun::open(run, job, keys, Arc::clone(&rows)).await?;
     let model = match (course.train().await?, training) {
         (None, _) => None,
         (Some(_), None) => Some(Arc::new(require_model(store, manifest).await?)),
         (Some(counted), Some(training)) => {
             let machine = course.machine();
             let sigma = find_count_sigma(machine.job(), machine.noise_shares());
-            let leaves =
-                training.score_leaves(&counted, machine.counts().unwrap_or_default(), sigma);
-            let banks = spec.banks.iter().map(ToString::to_string).collect();
-            let model = training.to_model(&file.training, banks, leaves.map_err(unfit)?);
-            let stored =
-                Batch::new().put_record(FOREST_DATA, &locate_model(manifest), encode(&model));
-            store.commit(stored).await?;
+            let counts = machine.counts().unwrap_or_default();
+            let model =
+                training.to_model((&rows.listed, &counted), counts, sigma).map_err(unfit)?;
+            let key = locate_model(manifest, PaymentsModel::FORMAT);
+            store.commit(Batch::new().put_record(FOREST_DATA, &key, encode(&model))).await?;
+            let warnings = model.list_warnings(&file).into_iter();
+            warnings.for_each(|detail| party.report(&PartyEvent::DataNote { detail }));
             Some(Arc::new(model))
         }
     };
     if let Some(model) = model.clone() {
         let all = Arc::clone(&file);
-        let ratings = off_thread(move || model.rate(&all)).await?.map_err(unfit)?;
+        let ratings = off_thread(move || model.rate(&all));
+        let ratings = report_while(party, "rating the payments", ratings).await?.map_err(unfit)?;
         let payments = |query: &PlannedQuery| {
             let rated = |row: &usize| file.new[*row].payment.as_ref().ok().zip(ratings[*row]);
             Vec::from_iter(query.rows.iter().filter_map(rated))
         };
         let rows = |query: &PlannedQuery| {
-            let rows =
-                payments(query).into_iter().map(|(payment, r)| tabulate(payment, r.by_class));
+            let rows = payments(query).into_iter().map(|(payment, r)| tabulate(payment, r.by_pair));
             Ok(QueryRows::Open(rows.collect::<Result<_, _>>()?))
         };
         let accounts = |query: &PlannedQuery| {
-            payments(query).into_iter().flat_map(|(payment, _)| name_accounts(payment)).collect()
+            payments(query)
+                .into_iter()
+                .flat_map(|(payment, _)| name_accounts(payment, rules))
+                .collect()
         };
         course.score(&queries, &rows, Some(&accounts)).await?;
         for (line, rating) in lines.iter_mut().zip(&ratings) {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{PaymentFile, PaymentRating, PaymentScore};
+use quorate_models::internal::{PaymentFile, PaymentRating, PaymentRules, PaymentScore};
 use quorate_protocols::job::{Outcome, RosterEntry};
 use quorate_protocols::pv4fad::aggregator::PaymentsAggregatorJob;
 use quorate_protocols::pv4fad::relay::PaymentsMessage;
@@ -19,8 +19,9 @@ use super::super::run::JobRun;
 use super::super::{Party, PartyError};
 use super::kept::{RunPlan, require_model, unfit};
 use super::limits::{book_accounts, find_excess};
-use super::locate_run;
 use super::mailbox::Mailbox;
+use super::rules::load_rules;
+use super::{locate_run, wait_for_key};
 use crate::accountant::BudgetError;
 use crate::api::{Hex32, MAX_WAIT_MS};
 use crate::payments::record::Payment;
@@ -44,6 +45,8 @@ pub struct LabelJob<'a> {
     run: JobRun<'a>,
     spec: PaymentsJobSpec,
     roster: PaymentsAggregatorJob,
+    /// The rules of the forest, by which banks and network identify accounts.
+    pub rules: PaymentRules,
     handled: u64,
     waiting: VecDeque<(u64, Signed<Envelope>)>,
 }
@@ -61,9 +64,10 @@ impl<'a> LabelJob<'a> {
             Workload::Payments(spec) if spec.find_key_holder().is_some() => spec.clone(),
             _ => return Err(unfit("the job has no key holder; create it with --key-holder")),
         };
-        let (key, _) = run.until_key().await?;
+        let (key, _) = wait_for_key(&mut run).await?;
+        let rules = load_rules(&party.store, &run.job.manifest).await?;
         let roster = PaymentsAggregatorJob::new(PaymentsJob::of(&run.job.manifest, &key)?);
-        Ok(Self { run, spec, roster, handled: 0, waiting: VecDeque::new() })
+        Ok(Self { run, spec, roster, rules, handled: 0, waiting: VecDeque::new() })
     }
 
     /// Returns the job's parties and limits.
@@ -87,7 +91,7 @@ impl<'a> LabelJob<'a> {
     /// Returns a party's public keys.
     ///
     /// # Errors
-    /// If the job does not name it.
+    /// If the job does not name it, or has begun without it.
     pub fn find_keys(&self, party: &Name) -> Result<&RosterEntry, Rejection> {
         let job = self.roster.job();
         if *party == job.network.party { Ok(&job.network) } else { job.bank(party) }

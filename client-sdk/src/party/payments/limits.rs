@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use quorate_models::internal::{PaymentFile, code_key};
+use quorate_models::internal::{PaymentFile, PaymentRules};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Output;
-use quorate_protocols::workload::{PaymentsJobSpec, QueryLimits};
+use quorate_protocols::workload::{MAX_QUERIED, PaymentsJobSpec, QueryLimits};
 use quorate_runtime::internal::StoredForest;
 use tokio::sync::MutexGuard;
 
@@ -13,6 +13,7 @@ use super::super::PartyError;
 use super::super::job::JoinedJob;
 use super::NetworkTask;
 use super::plan::VERSION;
+use super::rules::load_rules;
 use crate::accountant::BudgetError;
 use crate::payments::civil::DAY_SECONDS;
 use crate::payments::model::TRAINING_DAYS;
@@ -50,10 +51,14 @@ pub(super) async fn book_accounts<'a>(
 
 /// Returns the payer's and the payee's account as the network counts them, which is as their banks do.
 #[must_use]
-pub fn name_accounts(payment: &Payment) -> [String; 2] {
+pub fn name_accounts(payment: &Payment, rules: PaymentRules) -> [String; 2] {
     [
-        format!("{}/{}", payment.sender_bank, code_key(&payment.ordering_account)),
-        format!("{}/{}", payment.receiver_bank, code_key(&payment.beneficiary_account)),
+        format!("{}/{}", payment.sender_bank, rules.identify_account(&payment.ordering_account)),
+        format!(
+            "{}/{}",
+            payment.receiver_bank,
+            rules.identify_account(&payment.beneficiary_account)
+        ),
     ]
 }
 
@@ -64,14 +69,16 @@ pub(super) async fn find_excess(
     limits: QueryLimits,
     payments: &[&Payment],
 ) -> Result<Vec<Option<String>>, StoreError> {
-    let accounts = Vec::from_iter(payments.iter().flat_map(|payment| name_accounts(payment)));
+    let rules = load_rules(store, job).await?;
+    let accounts =
+        Vec::from_iter(payments.iter().flat_map(|payment| name_accounts(payment, rules)));
     let (mut counts, mut left) = (HashMap::new(), limits.total);
     if let Some(forest) = StoredForest::find(store, job).await? {
         let stored = forest.count_accounts(store, &accounts).await?;
         counts.extend(stored.into_iter().map(|(account, (_, count))| (account, count)));
         left = left.min(forest.ledger.count_payments_left());
     }
-    let mut excess = Vec::new();
+    let (mut excess, mut asked) = (Vec::new(), 0);
     for [payer, payee] in accounts.as_chunks().0 {
         let more = if payer == payee { 2 } else { 1 };
         let count = |account: &str| counts.get(account).copied().unwrap_or(0u32);
@@ -83,8 +90,11 @@ pub(super) async fn find_excess(
                 limits.per_account
             )),
             None if left == 0 => Some("the limit of queried payments is reached".to_owned()),
+            None if asked == MAX_QUERIED => Some(format!(
+                "one job scores at most {MAX_QUERIED} payments; score the rest in another"
+            )),
             None => {
-                left -= 1;
+                (left, asked) = (left - 1, asked + 1);
                 [payer, payee].into_iter().for_each(|side| *counts.entry(side).or_default() += 1);
                 None
             }
@@ -102,7 +112,7 @@ pub(super) fn warn_of_excess(
     let (count, mut warnings) = (excess.iter().flatten().count(), Vec::new());
     if let Some(first) = excess.iter().flatten().next() {
         warnings.push(format!(
-            "{count} of {} payments will get no score. The first: {first}. Only a new training gives new \
+            "{count} of {} payments will get no score. The first: {first}. Only a new training gives the forest new \
              limits (--max-queries, --max-account-queries)",
             file.new.len()
         ));
@@ -128,7 +138,7 @@ pub(in crate::party) fn warn_of_sample(spec: &PaymentsJobSpec, task: &NetworkTas
     let (mut counts, mut all) = (HashMap::<String, u32>::new(), 0);
     for (_, payment) in later {
         all += 1;
-        for account in name_accounts(payment) {
+        for account in name_accounts(payment, PaymentRules::Current) {
             *counts.entry(account.to_lowercase()).or_default() += 1;
         }
     }

@@ -12,6 +12,8 @@ mod mailbox;
 mod network;
 mod once;
 mod plan;
+mod presence;
+pub(super) mod rules;
 mod stored_role;
 
 use std::sync::Arc;
@@ -26,12 +28,14 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::pv4fad::PaymentsJob;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
+use quorate_protocols::round::keying::JobKey;
 use quorate_protocols::workload::{PaymentsJobSpec, Workload};
 use quorate_runtime::internal::FOREST_DATA;
 
 pub(super) use self::bank::has_answered;
 use self::kept::ForestEnd;
 pub(super) use self::network::NETWORK;
+use self::presence::{keep_alive, report_while};
 pub(super) use self::stored_role::PIECE;
 use super::job::JoinedJob;
 use super::run::JobRun;
@@ -123,6 +127,20 @@ async fn leave_if_unfit<T>(
     prepared
 }
 
+/// Takes part in the making of the key, and returns it with the job's end, if it is over. Fails if it was made without this party.
+async fn wait_for_key(run: &mut JobRun<'_>) -> Result<(JobKey, Option<Outcome>), PartyError> {
+    let party = run.job.party;
+    let (key, over) = report_while(party, "waiting for the other parties", run.until_key()).await?;
+    let call = key.keying().call();
+    if call.holders.iter().chain(&call.network).any(|entry| entry.party == party.name) {
+        return Ok((key, over));
+    }
+    Err(kept::unfit(
+        "the job has begun without this bank, which came too late, so its payments have no score; ask the network to \
+         score them in another job",
+    ))
+}
+
 /// A job whose key is made.
 struct KeyedJob<'a> {
     run: JobRun<'a>,
@@ -145,7 +163,7 @@ impl<'a> KeyedJob<'a> {
             (false, true) => return Err(kept::unfit("a bank of the job must supply its accounts")),
             (false, false) => {}
         }
-        let (key, over) = run.until_key().await?;
+        let (key, over) = wait_for_key(&mut run).await?;
         if spec.kind() == PaymentsKind::Training && matches!(over, None | Some(Outcome::Done)) {
             limits::open_ledger(&run.job, is_network).await?;
         }
@@ -162,7 +180,7 @@ pub(super) async fn run_forest(
     file: PaymentFile,
 ) -> Result<ForestEnd, PartyError> {
     let KeyedJob { run, spec, job, keys, .. } = KeyedJob::join(party, job, true).await?;
-    kept::run(&run.job, &spec, job, keys, file).await
+    keep_alive(&run.job, kept::run(&run.job, &spec, job, keys, file)).await
 }
 
 /// Takes part in a payments job until it ends.
@@ -179,14 +197,18 @@ pub(super) async fn run(
             let file = PaymentFile::split(task.payments, scored);
             let first = file.training.len();
             let ForestEnd { outcome, lines, mut network, .. } =
-                kept::run(&run.job, &spec, job, keys, file).await?;
+                keep_alive(&run.job, kept::run(&run.job, &spec, job, keys, file)).await?;
             network.scores.iter_mut().for_each(|(row, _)| *row += first);
             let unscored = (first..).zip(&lines).filter(|(_, line)| line.score.is_none());
             network.unscored = unscored.map(|(row, _)| row).collect();
             Ok(PaymentsFinished { outcome, network: Some(network) })
         }
-        (PaymentsPart::Network(task), _) => once::run(&run.job, job, keys, task).await,
+        (PaymentsPart::Network(task), _) => {
+            keep_alive(&run.job, once::run(&run.job, job, keys, task)).await
+        }
         (PaymentsPart::Bank(_), Some(outcome)) => Ok(PaymentsFinished { outcome, network: None }),
-        (PaymentsPart::Bank(book), None) => bank::run(&run.job, job, keys, book).await,
+        (PaymentsPart::Bank(book), None) => {
+            report_while(party, "answering the network", bank::run(&run.job, job, keys, book)).await
+        }
     }
 }

@@ -17,6 +17,7 @@ use super::super::job::JoinedJob;
 use super::super::{PartyError, PartyEvent};
 use super::limits::book_accounts;
 use super::plan::{PlannedQuery, QueryRows, TrainingRows, VERSION};
+use super::presence::report_while;
 use super::stored_role::{Committed, PaymentsOutput, SendOutcome, StoredRole};
 use super::{NetworkFinished, PreparedJobKey, off_thread};
 use crate::accountant::BudgetError;
@@ -77,9 +78,9 @@ fn world<'a>(
 ) -> NetworkTools<'a> {
     NetworkTools {
         world: JobTools { key: &keys.choice, values: keys.values.as_ref(), blobs: kept },
-        payments: &rows.payments,
+        payments: &rows.listed.sides,
         layout: &rows.layout,
-        cells: rows,
+        cells: &rows.listed,
     }
 }
 
@@ -129,7 +130,7 @@ impl<'a> NetworkRun<'a> {
     /// Trains, and returns whether each training payment counts. `None` if the job ends before.
     pub(super) async fn train(&mut self) -> Result<Option<Vec<bool>>, PartyError> {
         self.advance().await?;
-        self.drive(None).await?;
+        report_while(self.joined.party, "training with the banks", self.drive(None)).await?;
         if self.outcome.is_some() {
             return Ok(None);
         }
@@ -147,7 +148,8 @@ impl<'a> NetworkRun<'a> {
         accounts: Option<OfQuery<'_, Vec<String>>>,
     ) -> Result<(), PartyError> {
         (self.pace, self.last) = (Pace::default(), Instant::now());
-        self.drive(Some(&Questions { planned, rows, accounts })).await?;
+        let questions = Questions { planned, rows, accounts };
+        report_while(self.joined.party, "scoring", self.drive(Some(&questions))).await?;
         if self.outcome.is_none() {
             self.role.mailbox().close(None).await?;
             self.outcome = Some(Outcome::Done);
@@ -305,7 +307,7 @@ impl<'a> NetworkRun<'a> {
             let lost = self.role.machine().lost().iter().cloned().collect();
             let phase = format!("{phase:?}").to_lowercase();
             // A scoring job begins as trained.
-            if !self.rows.payments.is_empty() || self.phase != VersionPhase::Trained {
+            if !self.rows.listed.sides.is_empty() || self.phase != VersionPhase::Trained {
                 self.role.party.report(&PartyEvent::Phase { phase, lost });
             }
         }
@@ -322,9 +324,9 @@ impl<'a> NetworkRun<'a> {
             if self.flying.len() >= QUERIES {
                 break;
             }
-            if let Some(bank) =
-                planned.banks.iter().find(|bank| self.machine().lost().contains(bank))
-            {
+            let is_away =
+                |bank: &&Name| self.machine().lost().contains(bank) || self.job.bank(bank).is_err();
+            if let Some(bank) = planned.banks.iter().find(is_away) {
                 self.failed.insert(query, describe_absence(bank));
                 continue;
             }

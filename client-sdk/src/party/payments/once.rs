@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate_models::internal::{ForestTraining, find_count_sigma};
+use quorate_models::internal::{ForestTraining, find_count_sigma, find_sides, spread_classes};
 use quorate_protocols::pv4fad::PaymentsJob;
 use quorate_protocols::pv4fad::forest::{ForestCells, LeafScores, PooledRule, Prior};
 use quorate_protocols::pv4fad::network::{NetworkJob, Reaching};
@@ -12,9 +12,9 @@ use rand_core::Rng as _;
 use super::super::job::JoinedJob;
 use super::super::{PartyError, PartyEvent};
 use super::network::NetworkRun;
-use super::plan::{
-    PlannedQuery, QueryRows, TrainingRows, draw_seeds, find_sides, group_queries, tabulate,
-};
+use super::plan::{PlannedQuery, QueryRows, TrainingRows, draw_seeds, group_queries, tabulate};
+use super::presence::report_while;
+use super::rules::load_rules;
 use super::{NetworkTask, PaymentsFinished, PreparedJobKey, off_thread};
 use crate::api::Hex32;
 use crate::payments::model::PRIOR_ROWS;
@@ -56,7 +56,9 @@ impl ScoreParts {
         let (ForestTraining { forest, columns, .. }, rows) = (training, query.rows.iter().copied());
         Ok(match self {
             Self::Open(leaves) => {
-                let row = |row: usize| tabulate(&all[row], leaves.of(forest, columns.row(row)));
+                let row = |row: usize| {
+                    tabulate(&all[row], spread_classes(leaves.of(forest, columns.row(row))))
+                };
                 QueryRows::Open(rows.map(row).collect::<Result<_, _>>()?)
             }
             Self::Strict { alone, rule } => {
@@ -83,12 +85,13 @@ pub(super) async fn run(
     task: NetworkTask,
 ) -> Result<PaymentsFinished, PartyError> {
     let (identity, of) = (Arc::clone(&run.party.keys.identity), job.clone());
+    let rules = load_rules(&run.party.store, &run.manifest).await?;
     let planned = off_thread(move || {
         let (NetworkTask { payments: all, score }, (seeds, mut rng)) =
             (task, draw_seeds(&of, &identity)?);
-        let training = ForestTraining::of_first_days(&all, &of, seeds);
+        let training = ForestTraining::of_first_days(&all, &of, seeds, rules);
         let training = training.map_err(|error| PartyError::Config(error.to_string()))?;
-        let rows = TrainingRows::new(&of, &identity, Some(&training), &all)?;
+        let rows = TrainingRows::new(&of, &identity, training.list_rows(&all)?)?;
         let mut scored = training.sample.test.clone();
         for last in (1..scored.len()).rev() {
             let product = u128::from(rng.next_u64()) * (last as u128 + 1);
@@ -99,7 +102,8 @@ pub(super) async fn run(
         let queries = group_queries(&of, scored.into_iter().map(|row| (row, &all[row])))?;
         Ok((Arc::new(rows), training, seeds, queries, all))
     });
-    let (rows, training, seeds, queries, all) = super::leave_if_unfit(run, planned.await?).await?;
+    let planned = report_while(run.party, "training the network's own model", planned).await?;
+    let (rows, training, seeds, queries, all) = super::leave_if_unfit(run, planned).await?;
     let mut course = NetworkRun::open(run, job, keys, Arc::clone(&rows)).await?;
     let counted = course.train().await?;
     if let Some(counted) = &counted {
@@ -118,7 +122,7 @@ pub(super) async fn run(
     network.replay = run.party.replayable.then(|| PaymentsReplay {
         forest_seed: Hex32(seeds.joint),
         model_seed: seeds.alone,
-        rows: (0..rows.payments.len())
+        rows: (0..rows.listed.sides.len())
             .filter_map(|payment| rows.layout.row(payment))
             .map(|row| hex::encode(row.0))
             .collect(),

@@ -3,11 +3,12 @@
 //!
 //! Training under encryption opens the same counts, so it equals this to the bit.
 
-use std::collections::HashMap;
 use std::num::NonZeroU32;
 
 use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::dp::{DiscreteGaussian, DpError, Ratio};
+use quorate_protocols::internal::RowLimit;
+use quorate_protocols::pv4fad::Side as PaymentSide;
 use quorate_protocols::pv4fad::forest::{
     BITS, CLASSES, ForestCells, ForestError, ForestSpec, LeafScores, ONE, PaymentsForest,
     PooledRule, Prior, Severity, SplitRange, Totals,
@@ -78,6 +79,19 @@ impl Sample {
         order
     }
 
+    /// Returns the bits that the banks encrypt for the payments `asked`, if a flag counts in `most` of them.
+    pub(super) fn find_bits(&self, asked: &[usize], most: u32) -> Vec<[bool; BITS]> {
+        let sides =
+            || asked.iter().flat_map(|row| PaymentSide::BOTH.into_iter().zip(self.sides[*row]));
+        let listed = Vec::from_iter(sides().map(|(side, own)| (side, own.account)));
+        let counted = sides().zip(RowLimit::Divided(most).select(&listed));
+        let severity = |((_, own), counts): ((_, BankSide), bool)| {
+            if counts { own.finding.severity() } else { Severity::Clean }
+        };
+        let severities = Vec::from_iter(counted.map(severity));
+        severities.as_chunks().0.iter().map(|&[payer, payee]| payer.max(payee).bits()).collect()
+    }
+
     /// The precision-recall area of scores of all payments, over the test payments.
     #[must_use]
     pub fn average_precision(&self, scores: &[f64]) -> f64 {
@@ -103,8 +117,8 @@ pub struct PlainCounts {
 impl PlainCounts {
     /// Counts the training payments of `sample` on `columns` in the order `asked`.
     ///
-    /// With a limit each bank answers clean at a side of an account that was asked for `most_rows`
-    /// times before, whichever side of the payment it was.
+    /// With a limit, an account's flag counts in `most_rows` payments, which are divided between its sides
+    /// as at its bank.
     ///
     /// # Errors
     /// As [`ForestSpec::check`].
@@ -117,17 +131,8 @@ impl PlainCounts {
     ) -> Result<Self, ForestError> {
         let forest = PaymentsForest::draw(spec)?;
         let (mut totals, mut cells) = (Totals::new(&forest), ForestCells::new(&forest));
-        let mut times: HashMap<u32, u32> = HashMap::new();
-        for row in asked.iter().copied() {
-            let mut bits = [false; BITS];
-            for side in sample.sides[row] {
-                let times = times.entry(side.account).or_default();
-                *times += 1;
-                if most_rows.is_none_or(|most| *times <= most.get()) {
-                    let own = side.finding.severity().bits();
-                    bits.iter_mut().zip(own).for_each(|(bit, own)| *bit |= own);
-                }
-            }
+        let most = most_rows.map_or(u32::MAX, NonZeroU32::get);
+        for (row, bits) in asked.iter().copied().zip(sample.find_bits(asked, most)) {
             let (features, label) = (columns.row(row), sample.labels[row]);
             totals.add(&forest, features, label);
             cells.add(&forest, features, label, bits);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use quorate_protocols::json::Hex32;
 use quorate_protocols::pv4fad::PaymentsJobSpec;
 use quorate_protocols::pv4fad::forest::{
-    BITS, ForestCells, LeafScores, ONE, PaymentsForest, Prior, Totals,
+    ForestCells, LeafScores, ONE, PaymentsForest, Prior, Totals,
 };
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
@@ -94,27 +94,16 @@ pub fn repeat(
     let columns = sample.network_columns(replay.model_seed);
     let forest = forest_spec(&columns, spec.trees.into(), spec.depth.into(), replay.forest_seed.0);
     let forest = PaymentsForest::draw(&forest).map_err(|error| bad(error.to_string()))?;
-    // Banks see an account's rows on the ordering side first, on each side by random id.
+    // Banks see the rows of each side in the order of their random ids.
     let mut order: Vec<usize> = (0..replay.rows.len()).collect();
     order.sort_unstable_by_key(|place| replay.rows.get(*place));
-    let mut bits = vec![[false; BITS]; order.len()];
-    let mut times: HashMap<u32, u32> = HashMap::new();
-    for side in 0..2 {
-        for place in &order {
-            let own = sample.sides[sample.training[*place]][side];
-            let times = times.entry(own.account).or_default();
-            *times += 1;
-            if *times <= spec.rows_per_account {
-                let found = own.finding.severity().bits();
-                bits[*place].iter_mut().zip(found).for_each(|(bit, found)| *bit |= found);
-            }
-        }
-    }
+    let asked = Vec::from_iter(order.iter().map(|place| sample.training[*place]));
+    let rows = order.iter().zip(asked.iter().zip(sample.find_bits(&asked, spec.rows_per_account)));
     let (mut totals, mut cells) = (Totals::new(&forest), ForestCells::new(&forest));
-    for (place, row) in sample.training.iter().enumerate().filter(|(p, _)| replay.counted[*p]) {
+    for (_, (row, bits)) in rows.filter(|(place, _)| replay.counted[**place]) {
         let (features, label) = (columns.row(*row), sample.labels[*row]);
         totals.add(&forest, features, label);
-        cells.add(&forest, features, label, bits[place]);
+        cells.add(&forest, features, label, bits);
     }
     let class = |row: usize| sample.class(row).class();
     let what = (&forest, &totals, &cells);

@@ -55,7 +55,7 @@ pub struct PostWork {
 
 impl Keying {
     /// A call nobody answered yet. K1: signed by the aggregator for this job, holders as many as the
-    /// manifest says, distinct and sorted; in a payments job the banks and the network it names.
+    /// manifest says, distinct and sorted; in a payments job its network and enough of its banks.
     ///
     /// # Errors
     /// [`Code::BadSignature`], [`Code::UnknownJob`], [`Code::BadKey`].
@@ -76,12 +76,18 @@ impl Keying {
         let named = match &manifest.workload {
             Workload::Payments(spec) => {
                 call.network.as_ref().is_some_and(|entry| entry.party == spec.network)
-                    && call.holders.iter().map(|entry| &entry.party).eq(&spec.banks)
+                    && manifest.has_enough_banks(&Vec::from_iter(
+                        call.holders.iter().map(|entry| &entry.party),
+                    ))
             }
             _ => call.network.is_none(),
         };
-        // Masks are made by all who are there.
-        let least = if manifest.is_masked() { manifest.floor() } else { spec.holders };
+        // Masks, and the key of a scoring job, are made by all who are there.
+        let least = match manifest.is_masked() {
+            true => manifest.floor(),
+            false if manifest.scores_payments() => spec.threshold,
+            false => spec.holders,
+        };
         let size = least as usize..=spec.holders as usize;
         if !size.contains(&call.holders.len()) || !sorted || keys.len() != count || !named {
             return Err(Rejection::new(

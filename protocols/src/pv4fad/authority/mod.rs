@@ -304,8 +304,13 @@ impl PaymentsAuthorityJob {
             let evidence = decode::<CellSumEvidence>(&bytes)
                 .map_err(|rejection| rejection.blaming(self.job.network_culprit()))?;
             let (side, signed, rows) = match &evidence {
-                CellSumEvidence::Ordering { rows, part } => (Side::Ordering, part, rows),
-                CellSumEvidence::Beneficiary { rows, part, .. } => (Side::Beneficiary, part, rows),
+                CellSumEvidence::Ordering { .. } if self.job.is_by_accounts() => {
+                    return Err(self.blame(Code::WrongLength, "a part without cells"));
+                }
+                CellSumEvidence::Ordering { rows, part } => (Some(Side::Ordering), part, rows),
+                CellSumEvidence::Beneficiary { rows, part, .. } => {
+                    ((!self.job.is_by_accounts()).then_some(Side::Beneficiary), part, rows)
+                }
             };
             let part = self.flag_part(ask.version, side, signed, rows)?;
             if !parts.insert((part.bank.clone(), part.side, part.part)) {
@@ -313,7 +318,7 @@ impl PaymentsAuthorityJob {
             }
             match &evidence {
                 CellSumEvidence::Ordering { rows, .. } => {
-                    let bindings = self.job.bit_bindings(ask.version, side, &part.bank, rows);
+                    let bindings = self.job.bit_bindings(ask.version, part.side, &part.bank, rows);
                     let chosen = ChosenCiphertexts {
                         ciphers: part.ciphers.clone(),
                         proofs: part.proofs.clone(),
@@ -353,17 +358,17 @@ impl PaymentsAuthorityJob {
         let named = behind.iter().filter_map(named).map(|bank| bank.party.clone());
         recomputed.members.extend(named);
         recomputed.rows = counted.len() as u64;
-        if recomputed.rows > self.job.max_rows {
+        if recomputed.rows > self.job.most_rows() {
             return Err(self.blame(Code::WrongLength, "more rows than the job allows"));
         }
         Ok(recomputed)
     }
 
-    /// W6: a part as its bank signed it, of this version, side and rows.
+    /// W6: a part as its bank signed it, of this version and rows, and of this side if one is named.
     fn flag_part(
         &self,
         version: u32,
-        side: Side,
+        side: Option<Side>,
         signed: &Signed<FlagPart>,
         rows: &[RowId],
     ) -> Result<Verified<FlagPart>, Rejection> {
@@ -372,14 +377,16 @@ impl PaymentsAuthorityJob {
             .job
             .by_bank(signed)
             .map_err(|rejection| rejection.blaming(self.job.network_culprit()))?;
-        let right = part.version == version && part.side == side && part.rows == rows_hash(rows);
+        let right = part.version == version
+            && side.is_none_or(|side| part.side == side)
+            && part.rows == rows_hash(rows);
         if !right || rows.len() != self.job.part_len() {
             return Err(self.blame(Code::WrongLabel, "a part of another version, side or rows"));
         }
         Ok(part)
     }
 
-    /// Checks the rows of a beneficiary's part that count, and adds them to their cells.
+    /// Checks the rows of a part that count, and adds them to their cells.
     #[expect(clippy::too_many_arguments, reason = "the running state of one pass")]
     fn add_part(
         &self,
@@ -396,13 +403,15 @@ impl PaymentsAuthorityJob {
         let bank = Culprit::Party(part.bank.clone());
         let length = self.job.part_len();
         let proof_bytes = part.proofs.len().checked_div(length).unwrap_or(0).max(1);
+        let (has_inputs, cipher_bytes) =
+            (self.job.has_inputs(part.side), length.saturating_mul(row_bytes));
         if used.cells.len() != length.saturating_mul(usize::from(self.job.trees))
-            || used.inputs.len() != length.saturating_mul(row_bytes)
+            || used.inputs.len() != if has_inputs { cipher_bytes } else { 0 }
             || part.inputs != ciphers_hash(used.inputs)
         {
             return Err(self.blame(Code::WrongLength, "inputs or cells of another part"));
         }
-        if part.ciphers.len() != used.inputs.len() || !part.proofs.len().is_multiple_of(length) {
+        if part.ciphers.len() != cipher_bytes || !part.proofs.len().is_multiple_of(length) {
             let why = "a part of another length";
             return Err(Rejection::new(Code::WrongLength, why).blaming(bank));
         }
@@ -419,6 +428,12 @@ impl PaymentsAuthorityJob {
                 || counts(place).any(|cell| cell >= self.job.cells)
             {
                 return Err(self.blame(Code::WrongLength, "a row has a cell of no tree"));
+            }
+            // W21
+            if self.job.is_by_accounts()
+                && counts(place).any(|cell| cell / 2 != u16::from(part.side.byte()))
+            {
+                return Err(self.blame(Code::WrongLabel, "a row has a cell of the other side"));
             }
             // W7
             if !counted.insert(*row) {
@@ -447,15 +462,16 @@ impl PaymentsAuthorityJob {
         }
         let rows: Vec<RowId> =
             places.iter().filter_map(|place| used.rows.get(*place)).copied().collect();
-        let bindings = self.job.bit_bindings(version, Side::Beneficiary, &part.bank, &rows);
+        let bindings = self.job.bit_bindings(version, part.side, &part.bank, &rows);
         let chosen = ChosenCiphertexts {
             ciphers: pick(&part.ciphers, row_bytes),
             proofs: pick(&part.proofs, proof_bytes),
         };
-        let ciphers = world
-            .key
-            .check_or(&bindings, &inputs, &chosen)
-            .map_err(|error| bad_ciphertext(&original_index(error, &places, bits), bank))?;
+        let ciphers = match has_inputs {
+            true => world.key.check_or(&bindings, &inputs, &chosen),
+            false => world.key.check_bits(&bindings, &chosen),
+        }
+        .map_err(|error| bad_ciphertext(&original_index(error, &places, bits), bank))?;
         for (tree, cells) in trees.enumerate() {
             let cells: Vec<Option<u16>> =
                 places.iter().map(|place| cells.get(*place).copied()).collect();
@@ -700,7 +716,7 @@ impl PaymentsAuthorityJob {
         }
         let more = u32::try_from(rows.len()).unwrap_or(u32::MAX);
         self.log.in_window = self.log.in_window.saturating_add(more);
-        if self.log.rows.len() as u64 > limits.total {
+        if self.log.rows.len() as u64 > self.job.most_queried() {
             return Err(Rejection::new(
                 Code::BudgetSpent,
                 "the job has reached its limit of queried payments",
@@ -767,7 +783,7 @@ impl PaymentsAuthorityJob {
     }
 }
 
-/// What the network says of a beneficiary's part.
+/// What the network says of a part that has cells.
 struct Used<'a> {
     rows: &'a [RowId],
     inputs: &'a [u8],

@@ -17,10 +17,11 @@ use rand_core::SeedableRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use super::counting::{RowLimit, rate_rows};
 use super::messages::{
-    Account, CellSums, FlagAsk, FlagPart, JoinComplete, JoinEnd, JoinPart, NoiseAsk, NoiseShare,
-    OpenAsk, OpeningRelease, Opens, PickedRows, QueryAccounts, QueryTable, RelayedMessage,
-    SealedPartial,
+    Account, CellSums, FlagAsk, FlagPart, JoinComplete, JoinEnd, JoinPart, JoinRow, NoiseAsk,
+    NoiseShare, OpenAsk, OpeningRelease, Opens, PickedRows, QueryAccounts, QueryTable,
+    RelayedMessage, SealedPartial,
 };
 use super::{
     JobTools, Keep, MAX_QUERY_ROWS, PaymentsJob, RowId, Side, bad_ciphertext, blob_hash,
@@ -103,6 +104,9 @@ pub struct BankJob {
     asked: BTreeMap<Hash, u32>,
     /// Rows that were asked about, on either side.
     rows: u64,
+    /// Whether the job began before 0.8.0, and so counts payers first and pays with its noise.
+    #[serde(skip)]
+    is_earlier: bool,
 }
 
 impl BankJob {
@@ -127,7 +131,7 @@ impl BankJob {
             ));
         }
         let (versions, queries, asked, rows) = Default::default();
-        Ok(Self { me, job, versions, queries, asked, rows })
+        Ok(Self { me, job, versions, queries, asked, rows, is_earlier: false })
     }
 
     /// Handles a message of the network.
@@ -160,6 +164,13 @@ impl BankJob {
                 (self, vec![Output::Log(audit_event), Output::Reject(rejection), answer])
             }
         })
+    }
+
+    /// Returns the machine of a job that began before 0.8.0, if it `is_earlier`. The setting is not stored.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_as_before(self, is_earlier: bool) -> Self {
+        Self { is_earlier, ..self }
     }
 
     /// Returns how many selections the bank has made. A repeated query adds none.
@@ -222,7 +233,7 @@ impl BankJob {
     }
 
     /// W2, W3: the list is complete, no row is in it twice on one side, and its classes are fixed:
-    /// an account's rows past K are clean.
+    /// an account's rows beyond its limit are clean.
     fn join_end(
         &mut self,
         cx: &Context<'_>,
@@ -247,7 +258,7 @@ impl BankJob {
                         "the join list is not complete here",
                     ));
                 }
-                let classes = self.classify(cx, world, &version)?;
+                let classes = self.classify(world, &version)?;
                 let keep = Keep::of(classes.to_vec());
                 let place = self.versions.entry(end.version).or_default();
                 place.joined = Some((signed.hash(), keep.hash));
@@ -271,35 +282,33 @@ impl BankJob {
         Ok(outputs)
     }
 
-    /// Severities of all rows, part by part: the first K rows of each account count.
+    /// Severities of all rows, part by part.
     fn classify(
         &self,
-        cx: &Context<'_>,
         world: &BankTools<'_>,
         version: &BankVersion,
     ) -> Result<Zeroizing<Vec<u8>>, Rejection> {
-        let mut classes = Zeroizing::new(Vec::with_capacity(
-            version.parts.len().saturating_mul(self.job.part_len()),
-        ));
-        let mut rows_of: BTreeMap<Hash, u32> = BTreeMap::new();
-        let mut seen = std::collections::BTreeSet::new();
-        for ((side, _), (_, blob)) in &version.parts {
-            let part = kept_part(&world.world.blob(blob)?)?;
-            for row in &part.rows {
-                if !seen.insert((*side, row.row)) {
-                    return Err(self.blame(Code::Duplicate, "a row is twice in the join list"));
-                }
-                let rows = rows_of.entry(keyed(cx, world, &row.account)).or_default();
-                *rows = rows.saturating_add(1);
-                let most = u8::try_from(self.job.class_bits).unwrap_or(u8::MAX);
-                let severity = world.accounts.severity(*side, &row.account).min(most);
-                classes.push(if *rows <= self.job.rows_per_account { severity } else { 0 });
+        let mut seen = BTreeSet::new();
+        let rows = version.parts.iter().flat_map(|((side, _), (_, blob))| {
+            match world.world.blob(blob).and_then(|bytes| kept_part(&bytes)) {
+                Ok(part) => part.rows.into_iter().map(|row| Ok((*side, row))).collect(),
+                Err(rejection) => vec![Err(rejection)],
             }
-        }
-        Ok(classes)
+        });
+        let rows = rows.map(|row| match row {
+            Ok((side, JoinRow { row, .. })) if !seen.insert((side, row)) => {
+                Err(self.blame(Code::Duplicate, "a row is twice in the join list"))
+            }
+            row => row,
+        });
+        let limit = match self.job.row_limit() {
+            RowLimit::Divided(most) if self.is_earlier => RowLimit::PayerFirst(most),
+            limit => limit,
+        };
+        rate_rows(&self.job, limit, world.accounts, rows)
     }
 
-    /// Bits of one part: encrypted on the ordering side, ORed with the inputs on the other (W4).
+    /// Bits of one part: encrypted, or on the forest's beneficiary side ORed with the inputs (W4).
     fn flags(
         &mut self,
         cx: &Context<'_>,
@@ -323,9 +332,9 @@ impl BankJob {
         }
         let bits = usize::from(self.job.class_bits);
         let length = self.job.part_len();
-        let expected = match ask.side {
-            Side::Ordering => 0,
-            Side::Beneficiary => length.saturating_mul(bits).saturating_mul(CIPHERTEXT_BYTES),
+        let expected = match self.job.has_inputs(ask.side) {
+            false => 0,
+            true => length.saturating_mul(bits).saturating_mul(CIPHERTEXT_BYTES),
         };
         if ask.inputs.len() != expected {
             return Err(self.blame(Code::WrongLength, "inputs of another length"));
@@ -344,9 +353,9 @@ impl BankJob {
         let parts: [&[u8]; 4] = [&label.0, &[ask.side.byte()], &ask.part.to_le_bytes(), &inputs.0];
         let seed = seed(cx.identity, "quorate/pv-flag-seed/1", &parts);
         let key = world.world.key;
-        let chosen = match ask.side {
-            Side::Ordering => key.encrypt_bits(&bindings, &thermometer, &seed),
-            Side::Beneficiary => key.or_bits(&bindings, &ask.inputs, &thermometer, &seed),
+        let chosen = match self.job.has_inputs(ask.side) {
+            false => key.encrypt_bits(&bindings, &thermometer, &seed),
+            true => key.or_bits(&bindings, &ask.inputs, &thermometer, &seed),
         }
         .map_err(|error| bad_ciphertext(&error, self.job.network_culprit()))?;
         let part = FlagPart {
@@ -360,9 +369,22 @@ impl BankJob {
             ciphers: chosen.ciphers,
             proofs: chosen.proofs,
         };
+        let mut outputs =
+            Vec::from_iter(self.charge_once(ask.version).filter(|_| !self.is_earlier));
         self.versions.entry(ask.version).or_default().answered.insert(place, inputs);
         let part = Signed::sign(part, cx.identity).signed().clone();
-        Ok(vec![self.to_network(RelayedMessage::FlagPart(part))])
+        outputs.push(self.to_network(RelayedMessage::FlagPart(part)));
+        Ok(outputs)
+    }
+
+    /// Returns the charge of a model version, unless it is paid.
+    ///
+    /// # Security
+    /// The bank pays with its first flags. Otherwise the network could count them for free, under the noise of the other banks.
+    fn charge_once(&self, version: u32) -> Option<BankOutput> {
+        let known = self.versions.get(&version)?;
+        let is_paid = known.noised.is_some() || !(known.answered.is_empty() || self.is_earlier);
+        self.job.charge(version).filter(|_| !is_paid).map(Output::Charge)
     }
 
     /// W8: noise for sums that the authority signed, of the assignment that was logged before;
@@ -411,12 +433,11 @@ impl BankJob {
             reply,
         };
         let share = Signed::sign(share, cx.identity).signed().clone();
-        let mut outputs = Vec::new();
+        let mut outputs = Vec::from_iter(self.charge_once(summed.version));
         let version = self.versions.entry(summed.version).or_default();
         if version.noised.is_none() {
             version.noised = Some(hash);
             version.share = Some(blob_hash(&encode(&share)));
-            outputs.extend(self.job.charge(summed.version).map(Output::Charge));
             let note = format!("{} coordinates", self.job.coordinates());
             outputs.push(Output::Log(AuditEvent::of("noise.added", summed.version, 0, note)));
         }
@@ -532,7 +553,7 @@ impl BankJob {
         accounts: &[Account],
     ) -> Result<(), Rejection> {
         self.rows = self.rows.saturating_add(accounts.len() as u64);
-        if self.rows > self.job.queries.total.saturating_mul(2) {
+        if self.rows > self.job.most_queried().saturating_mul(2) {
             let why = "more rows were asked about than the job's queries can have";
             return Err(Rejection::new(Code::BudgetSpent, why));
         }

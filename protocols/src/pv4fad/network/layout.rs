@@ -3,17 +3,19 @@
 use std::collections::BTreeMap;
 
 use quorate_crypto::keys::Identity;
+use quorate_crypto::secret::Secret;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
 use super::PaymentSides;
-use crate::pv4fad::messages::Account;
-use crate::pv4fad::{PaymentsJob, RowId, Side, seed};
+use crate::pv4fad::messages::{Account, JoinRow};
+use crate::pv4fad::{PaymentsJob, PaymentsParams, RowId, Side, seed};
 use crate::rejection::{Code, Rejection};
+use crate::test_switches::find_test_seed;
 use crate::wire::Name;
 
 /// A row of a join list, and its payment if it is no padding.
-type JoinSlot = (RowId, Option<usize>);
+pub(crate) type JoinSlot = (RowId, Option<usize>);
 
 /// Payments of a model version in the order that banks see them: a function of the network's keys,
 /// so that it is made again after a restart.
@@ -52,13 +54,22 @@ impl PaymentLayout {
         version: u32,
         payments: &[PaymentSides],
     ) -> Result<Self, Rejection> {
-        if payments.len() as u64 > job.max_rows {
+        let drawn = seed(identity, "quorate/pv-layout/1", &[&job.label("layout", version).0]);
+        Self::draw(job, job.banks.iter().map(|bank| &bank.party), (version, drawn), payments)
+    }
+
+    pub(crate) fn draw<'a>(
+        job: &PaymentsParams,
+        banks: impl Iterator<Item = &'a Name>,
+        (version, drawn): (u32, Secret<[u8; 32]>),
+        payments: &[PaymentSides],
+    ) -> Result<Self, Rejection> {
+        if payments.len() as u64 > job.most_rows() {
             return Err(Rejection::new(Code::WrongLength, "more payments than the job allows"));
         }
         payments.iter().flat_map(|payment| &payment.accounts).try_for_each(Account::check)?;
         let length = job.part_len();
-        let label = job.label("layout", version);
-        let drawn = seed(identity, "quorate/pv-layout/1", &[&label.0]);
+        let drawn = find_test_seed("layout", "network", version).unwrap_or(drawn);
         let mut rng = ChaCha20Rng::from_seed(*drawn.expose());
         let mut id = || {
             let mut row = RowId([0; 16]);
@@ -67,13 +78,14 @@ impl PaymentLayout {
         };
         let rows: Vec<RowId> = payments.iter().map(|_| id()).collect();
         let mut slots: BTreeMap<(Name, Side), Vec<JoinSlot>> = BTreeMap::new();
-        for bank in &job.banks {
+        for bank in banks {
             for side in Side::BOTH {
-                slots.insert((bank.party.clone(), side), Vec::new());
+                slots.insert((bank.clone(), side), Vec::new());
             }
         }
         for (payment, (row, sides)) in rows.iter().zip(payments).enumerate() {
-            for (side, bank) in Side::BOTH.into_iter().zip(&sides.banks) {
+            let both = Side::BOTH.into_iter().zip(&sides.banks);
+            for (side, bank) in both.filter(|(side, _)| sides.is_listed(job, *side)) {
                 slots
                     .get_mut(&(bank.clone(), side))
                     .ok_or_else(|| Rejection::new(Code::UnknownParty, "a payment of another bank"))?
@@ -88,11 +100,20 @@ impl PaymentLayout {
             list.sort_unstable_by_key(|(row, _)| *row);
         }
         let trees = shuffled(job.trees, &mut rng);
-        let cells = (0..job.trees).map(|_| shuffled(job.cells, &mut rng)).collect();
+        let cells = (0..job.trees).map(|_| match job.is_by_accounts() {
+            // The authority must know each cell's side (W21).
+            true => [0, 2]
+                .map(|first| shuffled(2, &mut rng).into_iter().map(move |label| first + label))
+                .into_iter()
+                .flatten()
+                .collect(),
+            false => shuffled(job.cells, &mut rng),
+        });
+        let cells = cells.collect();
         Ok(Self { length, rows, slots, trees, cells })
     }
 
-    pub(super) fn parts(&self, bank: &Name, side: Side) -> &[JoinSlot] {
+    pub(crate) fn parts(&self, bank: &Name, side: Side) -> &[JoinSlot] {
         self.slots.get(&(bank.clone(), side)).map_or(&[], Vec::as_slice)
     }
 
@@ -113,18 +134,53 @@ impl PaymentLayout {
     pub fn row(&self, payment: usize) -> Option<RowId> {
         self.rows.get(payment).copied()
     }
+
+    /// Returns opened coordinates in the order of the real trees and cells.
+    pub(crate) fn unshuffle(&self, job: &PaymentsParams, opened: &[i64]) -> Vec<i64> {
+        let (bits, cells) = (usize::from(job.class_bits), usize::from(job.cells));
+        let mut counts = vec![0; opened.len()];
+        for (place, tree) in self.trees.iter().enumerate() {
+            let random = self.cells.get(usize::from(*tree)).map_or(&[][..], Vec::as_slice);
+            for (cell, random) in random.iter().enumerate() {
+                let from = (place * cells + usize::from(*random)) * bits;
+                let to = (usize::from(*tree) * cells + cell) * bits;
+                let pair = counts.get_mut(to..to + bits).zip(opened.get(from..from + bits));
+                if let Some((to, from)) = pair {
+                    to.copy_from_slice(from);
+                }
+            }
+        }
+        counts
+    }
 }
 
-/// The account of a slot; padding names one that nobody has.
-pub(super) fn account_of(
-    payments: &[PaymentSides],
-    side: Side,
-    payment: Option<usize>,
-    row: &RowId,
-) -> Account {
-    let real = payment.and_then(|payment| payments.get(payment)).map(|payment| {
-        let [ordering, beneficiary] = &payment.accounts;
-        if side == Side::Ordering { ordering.clone() } else { beneficiary.clone() }
-    });
-    real.unwrap_or_else(|| Account { account: format!("{row:?}"), name: String::new() })
+impl PaymentSides {
+    /// Returns whether a bank gets this side. By accounts, a row has one side, and no number on the other.
+    pub(super) fn is_listed(&self, job: &PaymentsParams, side: Side) -> bool {
+        let is_payee = self.accounts[0].account.is_empty();
+        !job.is_by_accounts() || is_payee == (side == Side::Beneficiary)
+    }
+}
+
+impl JoinRow {
+    /// Returns the row of a slot. Padding names an account after its id.
+    pub(crate) fn of_slot(
+        payments: &[PaymentSides],
+        side: Side,
+        (row, payment): &JoinSlot,
+    ) -> Self {
+        let real = payment.and_then(|payment| payments.get(payment)).map(|payment| {
+            let [ordering, beneficiary] = &payment.accounts;
+            if side == Side::Ordering { ordering.clone() } else { beneficiary.clone() }
+        });
+        let padding = || Account { account: format!("{row:?}"), name: String::new() };
+        Self { row: *row, account: real.unwrap_or_else(padding) }
+    }
+
+    /// Returns whether the row only fills a part.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_padding(&self) -> bool {
+        self.account.account == format!("{:?}", self.row)
+    }
 }

@@ -32,7 +32,7 @@ const MAX_RETRIES: u32 = 16;
 /// An output of this machine.
 pub type NetworkOutput = Output<RelayedMessage, Keep>;
 
-/// A payment's two sides.
+/// A payment's two sides. In the method by accounts, the account of one side has no number.
 #[derive(Clone, Debug)]
 pub struct PaymentSides {
     /// The ordering side's bank and the beneficiary side's.
@@ -194,10 +194,9 @@ impl NetworkJob {
     #[must_use]
     pub fn waits_for(&self, world: &NetworkTools<'_>) -> Vec<Name> {
         let present = self.present();
-        let flags = if self.chained { Side::Beneficiary } else { Side::Ordering };
         let waits = |bank: &Name| match self.phase {
             VersionPhase::Setup => !self.joined.contains(bank),
-            VersionPhase::Joined => !self.is_complete(world, flags, bank),
+            VersionPhase::Joined => !self.has_answered(world, bank),
             VersionPhase::Summed => !self.frozen && !self.shares.contains_key(bank),
             VersionPhase::Frozen | VersionPhase::Trained | VersionPhase::Serving => {
                 self.openings().any(|opening| opening.waits_for(bank))
@@ -362,20 +361,24 @@ impl NetworkJob {
                     0,
                     format!("{} banks", present.len()),
                 ))];
-                for bank in &present {
-                    for part in 0..world.layout.count(bank, Side::Ordering) {
-                        outputs.push(self.ask_flags(cx, bank, Side::Ordering, part, Vec::new()));
+                self.chained = self.job.is_by_accounts();
+                for (bank, side) in
+                    present.iter().flat_map(|bank| Side::BOTH.map(|side| (bank, side)))
+                {
+                    for part in
+                        (0..world.layout.count(bank, side)).filter(|_| !self.job.has_inputs(side))
+                    {
+                        outputs.push(self.ask_flags(cx, bank, side, part, Vec::new()));
                     }
                 }
                 Ok(outputs)
             }
-            VersionPhase::Joined if !self.chained && self.flags_complete(world, Side::Ordering) => {
-                self.chain(cx, world)
-            }
-            VersionPhase::Joined
-                if self.chained && self.flags_complete(world, Side::Beneficiary) =>
-            {
-                self.assign(cx, world)
+            VersionPhase::Joined if present.iter().all(|bank| self.has_answered(world, bank)) => {
+                if self.chained {
+                    self.assign(cx, world)
+                } else {
+                    self.chain(cx, world)
+                }
             }
             VersionPhase::Flagged if self.logged.is_none() && self.sums.is_some() => {
                 self.assign(cx, world)

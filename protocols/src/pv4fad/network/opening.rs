@@ -264,7 +264,7 @@ impl NetworkJob {
         };
         match &opening.release.opens {
             Opens::Model { .. } => {
-                self.counts = Some(self.unshuffled(world, &opened));
+                self.counts = Some(world.layout.unshuffle(&self.job, &opened));
                 (self.opening, self.opened) = (None, Some(opening.release.hash()));
                 self.phase = VersionPhase::Trained;
                 Ok(vec![Output::Log(AuditEvent::of("version.trained", self.version, 0, ""))])

@@ -47,7 +47,8 @@ impl NetworkJob {
                 continue;
             }
             for part in 0..world.layout.count(&bank.party, Side::Beneficiary) {
-                let cells = self.cells(world, &bank.party, part);
+                let cells =
+                    self.cells(world, world.layout.part(&bank.party, Side::Beneficiary, part));
                 for (tree, cells) in cells.chunks(self.job.part_len()).enumerate() {
                     rows.add(&self.job, tree, cells.iter().copied());
                 }

@@ -6,7 +6,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::threshold::elgamal::choice::{CIPHERTEXT_BYTES, ChosenCiphertexts, Ciphers};
 use zeroize::Zeroizing;
 
-use super::layout::account_of;
+use super::layout::JoinSlot;
 use super::{NetworkJob, NetworkOutput, NetworkTools, PaymentSides, VersionPhase, to_bank};
 use crate::checks::{Check, holds};
 use crate::machine::{Context, Output, Peer};
@@ -27,15 +27,19 @@ const STEP_PARTS: usize = if cfg!(test) { 3 } else { 64 };
 
 impl NetworkJob {
     /// Whether a payment of the model version counts in its cells: its ordering side came, and all
-    /// parts of its beneficiary bank.
+    /// parts of its beneficiary bank. By accounts, a row counts if all parts of its list came.
     #[must_use]
     pub fn counts_payment(&self, world: &NetworkTools<'_>, payment: usize) -> bool {
-        let Some(PaymentSides { banks: [_, beneficiary], .. }) = world.payments.get(payment) else {
+        let (Some(sides), Some(row)) = (world.payments.get(payment), world.layout.row(payment))
+        else {
             return false;
         };
-        let row = world.layout.row(payment);
-        row.and_then(|row| self.ordering_place(world, payment, &row)).is_some()
-            && self.is_complete(world, Side::Beneficiary, beneficiary)
+        let PaymentSides { banks: [ordering, beneficiary], .. } = sides;
+        self.counted(world, &(row, Some(payment))).is_some()
+            && match sides.is_listed(&self.job, Side::Beneficiary) {
+                true => self.is_complete(world, Side::Beneficiary, beneficiary),
+                false => self.is_complete(world, Side::Ordering, ordering),
+            }
     }
 
     /// Returns how many parts of encrypted flags have arrived, and how many there are.
@@ -73,10 +77,7 @@ impl NetworkJob {
             for (side, end) in Side::BOTH.into_iter().zip(&mut ends) {
                 for part in 0..world.layout.count(&bank.party, side) {
                     let rows = world.layout.part(&bank.party, side, part).iter();
-                    let rows = rows.map(|(row, payment)| JoinRow {
-                        row: *row,
-                        account: account_of(world.payments, side, *payment, row),
-                    });
+                    let rows = rows.map(|slot| JoinRow::of_slot(world.payments, side, slot));
                     let part = JoinPart {
                         job: job.id(),
                         version,
@@ -184,17 +185,15 @@ impl NetworkJob {
                 Rejection::new(Code::Duplicate, "a second answer for one part").blaming(bank)
             );
         }
-        let open = match part.side {
-            Side::Ordering => self.inputs.is_empty(),
-            Side::Beneficiary => self.inputs.contains_key(&(part.bank.clone(), part.part)),
+        let has_inputs = self.job.has_inputs(part.side);
+        let open = match has_inputs {
+            false => self.inputs.is_empty(),
+            true => self.inputs.contains_key(&(part.bank.clone(), part.part)),
         };
         if self.phase != VersionPhase::Joined || !open {
             return Err(Rejection::new(Code::Late, "parts of this side are not collected now"));
         }
-        let inputs = match part.side {
-            Side::Ordering => Vec::new(),
-            Side::Beneficiary => self.kept_inputs(world, &part.bank, part.part)?,
-        };
+        let inputs = self.kept_inputs(world, part.side, &part.bank, part.part)?;
         if rows.len() != self.job.part_len()
             || part.rows != rows_hash(&rows)
             || part.inputs != ciphers_hash(&inputs)
@@ -206,18 +205,19 @@ impl NetworkJob {
         let chosen =
             ChosenCiphertexts { ciphers: part.ciphers.clone(), proofs: part.proofs.clone() };
         let key = world.world.key;
-        match part.side {
-            Side::Ordering => key.check_bits(&bindings, &chosen),
-            Side::Beneficiary => key.check_or(&bindings, &inputs, &chosen),
+        match has_inputs {
+            false => key.check_bits(&bindings, &chosen),
+            true => key.check_or(&bindings, &inputs, &chosen),
         }
         .map_err(|error| bad_ciphertext(&error, bank))?;
         self.flags.insert((part.side, part.bank.clone(), part.part), hash);
         Ok(vec![Output::Work(Keep { hash, bytes })])
     }
 
-    /// Whether every bank that is left sent all its parts of a side.
-    pub(super) fn flags_complete(&self, world: &NetworkTools<'_>, side: Side) -> bool {
-        self.present().iter().all(|bank| self.is_complete(world, side, bank))
+    /// Whether a bank has sent all parts of the sides that are collected now.
+    pub(super) fn has_answered(&self, world: &NetworkTools<'_>, bank: &Name) -> bool {
+        self.is_complete(world, Side::Ordering, bank)
+            && (!self.chained || self.is_complete(world, Side::Beneficiary, bank))
     }
 
     pub(super) fn is_complete(&self, world: &NetworkTools<'_>, side: Side, bank: &Name) -> bool {
@@ -279,9 +279,13 @@ impl NetworkJob {
     fn kept_inputs(
         &self,
         world: &NetworkTools<'_>,
+        side: Side,
         bank: &Name,
         part: u16,
     ) -> Result<Vec<u8>, Rejection> {
+        if !self.job.has_inputs(side) {
+            return Ok(Vec::new());
+        }
         let hash = self.inputs.get(&(bank.clone(), part));
         let hash = hash.ok_or_else(|| Rejection::new(Code::WrongState, "a part not asked for"))?;
         world.world.blob(hash)
@@ -343,23 +347,37 @@ impl NetworkJob {
         Some((*hash, at % world.layout.length))
     }
 
-    /// The payment of a row of a beneficiary's list, if its ordering bank answered for it, too.
+    /// The payment of a row whose bank has answered, unless that needed an answer of its ordering bank, which is missing.
     fn counted(
         &self,
         world: &NetworkTools<'_>,
         (row, payment): &(RowId, Option<usize>),
     ) -> Option<usize> {
-        payment.filter(|payment| self.ordering_place(world, *payment, row).is_some())
+        payment.filter(|payment| {
+            self.job.is_by_accounts() || self.ordering_place(world, *payment, row).is_some()
+        })
+    }
+
+    /// Whether the ciphertexts of this side are added to cells.
+    fn has_cells(&self, side: Side) -> bool {
+        side == Side::Beneficiary || self.job.is_by_accounts()
     }
 
     /// How many banks, of either side, have payments that count, as the authority counts them.
-    fn behind(&self, world: &NetworkTools<'_>) -> u32 {
+    fn behind<'a>(&self, world: &NetworkTools<'a>) -> u32 {
         let mut behind = BTreeSet::new();
-        for bank in self.job.banks.iter().map(|bank| &bank.party) {
-            if self.is_complete(world, Side::Beneficiary, bank) {
-                let rows = world.layout.parts(bank, Side::Beneficiary).iter();
+        for (bank, side) in
+            self.job.banks.iter().flat_map(|bank| Side::BOTH.map(|side| (&bank.party, side)))
+        {
+            if self.has_cells(side) && self.is_complete(world, side, bank) {
+                let rows = world.layout.parts(bank, side).iter();
                 let payments = rows.filter_map(|row| world.payments.get(self.counted(world, row)?));
-                behind.extend(payments.flat_map(|payment| &payment.banks));
+                let banks = |payment: &'a PaymentSides| {
+                    let both = Side::BOTH.into_iter().zip(&payment.banks);
+                    both.filter(|(side, _)| payment.is_listed(&self.job, *side))
+                        .map(|(_, bank)| bank)
+                };
+                behind.extend(payments.flat_map(banks));
             }
         }
         u32::try_from(behind.len()).unwrap_or(u32::MAX)
@@ -393,14 +411,14 @@ impl NetworkJob {
         for ((side, bank, number), hash) in next {
             let rows = world.layout.part_rows(&bank, side, number);
             let part = self.kept_part(world, &hash)?;
-            let evidence = match side {
-                Side::Ordering => CellSumEvidence::Ordering { rows, part },
+            let evidence = match self.has_cells(side) {
+                false => CellSumEvidence::Ordering { rows, part },
                 // A bank that was lost when it had answered for some of its parts: none of them
                 // counts.
-                Side::Beneficiary if !self.is_complete(world, side, &bank) => continue,
-                Side::Beneficiary => {
-                    let inputs = self.kept_inputs(world, &bank, number)?;
-                    let cells = self.cells(world, &bank, number);
+                true if !self.is_complete(world, side, &bank) => continue,
+                true => {
+                    let inputs = self.kept_inputs(world, side, &bank, number)?;
+                    let cells = self.cells(world, world.layout.part(&bank, side, number));
                     self.add(&mut sums, &part.peek()?, &cells)?;
                     CellSumEvidence::Beneficiary { rows, inputs, part, cells }
                 }
@@ -428,9 +446,8 @@ impl NetworkJob {
         *seed(cx.identity, "quorate/pv-salt/1", &[&label.0]).expose()
     }
 
-    /// Random cells of a beneficiary's part, tree by tree; none for rows that do not count.
-    pub(super) fn cells(&self, world: &NetworkTools<'_>, bank: &Name, part: u16) -> Vec<u16> {
-        let slots = world.layout.part(bank, Side::Beneficiary, part);
+    /// Random cells of a part, tree by tree; none for rows that do not count.
+    pub(super) fn cells(&self, world: &NetworkTools<'_>, slots: &[JoinSlot]) -> Vec<u16> {
         let mut cells = Vec::with_capacity(slots.len().saturating_mul(usize::from(self.job.trees)));
         let counted: Vec<Option<usize>> =
             slots.iter().map(|row| self.counted(world, row)).collect();
@@ -601,25 +618,6 @@ impl NetworkJob {
             total.add(&Ciphers::decode(noise).map_err(bad)?).map_err(bad)?;
         }
         Ok(total.to_bytes())
-    }
-
-    /// Opened coordinates in the order of the real trees and cells.
-    pub(super) fn unshuffled(&self, world: &NetworkTools<'_>, opened: &[i64]) -> Vec<i64> {
-        let bits = usize::from(self.job.class_bits);
-        let cells = usize::from(self.job.cells);
-        let mut counts = vec![0; opened.len()];
-        for (place, tree) in world.layout.trees.iter().enumerate() {
-            let random = world.layout.cells.get(usize::from(*tree)).map_or(&[][..], Vec::as_slice);
-            for (cell, random) in random.iter().enumerate() {
-                let from = (place * cells + usize::from(*random)) * bits;
-                let to = (usize::from(*tree) * cells + cell) * bits;
-                let pair = counts.get_mut(to..to + bits).zip(opened.get(from..from + bits));
-                if let Some((to, from)) = pair {
-                    to.copy_from_slice(from);
-                }
-            }
-        }
-        counts
     }
 }
 

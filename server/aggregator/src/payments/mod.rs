@@ -13,13 +13,16 @@ use axum::response::IntoResponse;
 use axum::routing::MethodFilter;
 use quorate_client::api::MAX_WAIT_MS;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::machine::Peer;
+use quorate_protocols::machine::{Context, Peer};
 use quorate_protocols::pv4fad::Envelope;
 use quorate_protocols::pv4fad::relay::{Collect, PaymentsMessage, RelayDelivery};
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, Outcome};
+use quorate_protocols::round::aggregator::{
+    AggregatorEvent, AggregatorJob, AggregatorOutput, Outcome,
+};
 use quorate_protocols::round::messages::Message;
-use quorate_protocols::wire::{Signed, Verified};
+use quorate_protocols::wire::{Name, Signed, Verified};
+use quorate_runtime::clock::now_ms;
 use quorate_runtime::store::Batch;
 use quorate_service::access::rights::{Right, Routes};
 use quorate_service::audit_log::redaction;
@@ -111,6 +114,18 @@ fn not_carrying(machine: &AggregatorJob) -> Rejection {
     Rejection::new(Code::WrongState, why)
 }
 
+/// Keeps the job of a network that still asks for letters from ending as abandoned.
+async fn note_alive(aggregator: &Aggregator, job: Hash, party: &Name) -> Result<(), Failure> {
+    let is_news = |machine: &AggregatorJob| machine.awaits_sign_of(party, now_ms());
+    if aggregator.driver.read(&job, is_news).await? {
+        let step = |machine: AggregatorJob, cx: &mut Context<'_>| {
+            Ok((machine.hear_network(cx), Vec::<AggregatorOutput>::new(), Batch::new()))
+        };
+        aggregator.driver.step(job, step).await?;
+    }
+    Ok(())
+}
+
 /// What a party finds in its box, by long poll.
 async fn collected(
     aggregator: &Aggregator,
@@ -140,6 +155,7 @@ async fn collected(
                 return Err(refused(aggregator, &job, rejection).await);
             }
         };
+        note_alive(aggregator, job, &collect.party).await?;
         let wait = Duration::from_millis(collect.wait_ms.min(MAX_WAIT_MS));
         let until = *until.get_or_insert_with(|| tokio::time::Instant::now() + wait);
         let store = aggregator.driver.store();

@@ -111,3 +111,107 @@ fn a_bank_of_the_tutorial_gets_the_model_with_four_commands() {
         assert_eq!(banks.map(|bank| read(bank).hash()), [read("agg").hash(); 3]);
     });
 }
+
+/// Jobs of every protocol, in the form of the tutorial. The host `agg` plays the analyst, and `bank-4` the payment network.
+const EVERY_PROTOCOL: &str = r#"
+On `auth-1` and `auth-2`:
+
+```sh
+quorate join --store store ../agg/agg.invite
+quorate invite network --store store --out ../bank-4
+```
+
+On `bank-4`:
+
+```sh
+quorate join --store store *.invite ../agg/agg.invite
+sed -E 's/,bank([123]),bank([123]),/,bank-\1,bank-\2,/' EXAMPLES/payments/network.csv >labelled.csv
+sed -E 's/,bank([123]),bank([123]),/,bank-\1,bank-\2,/' EXAMPLES/payments/new.csv >new.csv
+```
+
+On `agg`:
+
+```sh
+create() { name=$1; shift; quorate job create --token analyst.token "$@" >$name.job; }
+create trees --train schema.toml --parties 3 --rounds 2
+create alpha --train schema.toml --parties 3 --rounds 2 --model logistic --epsilon 2
+create truex --train schema.toml --parties 3 --model id3 --depth 2 --epsilon 2 --scheme elgamal
+quorate schema infer EXAMPLES/lender.csv --identifier id --target bad >bank-1.toml
+quorate schema infer EXAMPLES/bureau.csv --identifier id >bank-2.toml
+quorate schema infer EXAMPLES/network.csv --identifier id >bank-3.toml
+create fedv --vertical bank-?.toml --rounds 1
+create payments --payments network bank-1 bank-2 bank-3 --rounds 10
+```
+
+On `bank-1`, `bank-2` and `bank-3`:
+
+```sh
+for job in trees alpha truex; do
+  quorate party --store store --data may.csv --job $(cat ../agg/$job.job) --model $job.json
+done
+case $(hostname) in bank-1) own=lender ;; bank-2) own=bureau ;; *) own=network ;; esac
+quorate party --store store --data EXAMPLES/$own.csv --job $(cat ../agg/fedv.job) --model fedv.json
+cp EXAMPLES/payments/$(hostname | tr -d -).csv labelled.csv
+```
+
+On `bank-1`, `bank-2`, `bank-3` and `bank-4`:
+
+```sh
+quorate party --store store --data labelled.csv --job $(cat ../agg/payments.job)
+```
+
+On `agg`:
+
+```sh
+quorate job create --token analyst.token --predict $(cat payments.job) --round-timeout-seconds 20 >scoring.job
+```
+
+On `bank-1`, `bank-2` and `bank-4`:
+
+```sh
+if [ -f new.csv ]; then data="new.csv --scores scores.csv"; else data=labelled.csv; fi
+quorate party --store store --data $data --job $(cat ../agg/scoring.job)
+```
+"#;
+
+#[test]
+fn the_deployment_of_the_tutorial_hosts_every_protocol() {
+    alone("manual::the_deployment_of_the_tutorial_hosts_every_protocol", |world| {
+        let (_, page) = TUTORIAL.split_once("\n## Across organisations\n").unwrap();
+        let (setup, _) = page.split_once("\nquorate job create").unwrap();
+        let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples");
+        let banks = ["bank-1", "bank-2", "bank-3"];
+        for bank in banks {
+            std::fs::create_dir(world.path(bank)).unwrap();
+            std::fs::copy(
+                examples.join(format!("{bank}-may.csv")),
+                world.path(bank).join("may.csv"),
+            )
+            .unwrap();
+        }
+        let jobs = EVERY_PROTOCOL.replace("EXAMPLES", examples.to_str().unwrap());
+        run_page(&world, &format!("{setup}\n```\n{jobs}"));
+        for (job, authorities) in [("trees", 2), ("alpha", 2), ("truex", 1)] {
+            let read = |bank: &str| {
+                ModelFile::read(&world.path(bank).join(format!("{job}.json"))).unwrap()
+            };
+            assert_eq!(banks.map(|bank| read(bank).hash()), [read("bank-1").hash(); 3]);
+            assert_eq!(
+                (read("bank-1").authorities.len(), read("bank-1").workload.is_sealed()),
+                (authorities, job == "trees")
+            );
+        }
+        let read = |file: &str| std::fs::read_to_string(world.path("bank-4").join(file)).unwrap();
+        let (payments, scores) = (read("new.csv"), read("scores.csv"));
+        assert_eq!(scores.lines().count(), 101);
+        for (payment, line) in payments.lines().zip(scores.lines()).skip(1) {
+            let (score, note) = (line.split(',').nth(2).unwrap(), line.rsplit(',').next().unwrap());
+            let expected = if payment.contains("bank-3") {
+                (true, "bank-3 did not answer in time")
+            } else {
+                (false, "")
+            };
+            assert_eq!((score.is_empty(), note), expected, "{line}");
+        }
+    });
+}

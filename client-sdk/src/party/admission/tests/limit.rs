@@ -174,7 +174,14 @@ async fn offer_jobs(rules: &[Rule], mutant: Mutant) -> Result<(BTreeSet<String>,
             let owner = draw_owner(rng, seed, mutant);
             let accountant = &Accountant::new(Some(0.0), owner.data_set.clone());
             let minima = &owner.to_policy();
-            let gate = Gate { party: &party, owner: &owner, minima, store: &store, accountant };
+            let gate = Gate {
+                party: &party,
+                owner: &owner,
+                minima,
+                authorities: (1, &party),
+                store: &store,
+                accountant,
+            };
             if gate.judge(rules, job).await.is_err() {
                 continue;
             }

@@ -75,6 +75,7 @@ fn describe_new(owner: &OwnerRules) -> StoredFacts {
     StoredFacts {
         party,
         minima,
+        authorities: (1, name("first")),
         is_new: true,
         has_unknown_start: false,
         beyond_limit: None,
@@ -129,10 +130,17 @@ fn each_rule_is_alone_in_rejecting_some_job() {
         ("O14", lax(), read_job(&pair).unwrap()),
         ("O15", lax(), score(Some("holder"))),
         ("O16", lax(), score(None)),
+        ("O17", lax(), trees("")),
+        (
+            "O18",
+            set_flags(|owner| owner.max_queries = Some(99_999)),
+            read_job(&read_example("payments.toml").replace("bank05", "bureau")).unwrap(),
+        ),
     ];
     assert!(RULES.iter().map(|rule| rule.name).eq(cases.iter().map(|case| case.0)));
     for (rule, owner, job) in cases {
         let stored = StoredFacts {
+            authorities: (if rule == "O17" { 3 } else { 1 }, name("first")),
             has_unknown_start: rule == "O11",
             forest: (rule == "O16").then_some(None),
             beyond_limit: (rule == "O13").then(|| Rejection::new(Code::BudgetSpent, "")),
@@ -142,6 +150,18 @@ fn each_rule_is_alone_in_rejecting_some_job() {
         let verdict = apply(&keep_rules(|name| name != rule), &owner, &job, &stored);
         assert!(verdict.is_ok(), "{rule}: {verdict:?}");
     }
+}
+
+#[test]
+fn a_threshold_job_may_have_one_authority_but_only_the_first() {
+    let job = read_job(&read_example("threshold.toml")).unwrap();
+    let (owner, only) = (OwnerRules::default(), job.authorities[0].name.clone());
+    let judge = |job: &Manifest, first: &quorate_protocols::wire::Name| {
+        let stored = StoredFacts { authorities: (2, first.clone()), ..describe_new(&owner) };
+        apply(&keep_rules(|name| name == "O17"), &owner, job, &stored).is_ok()
+    };
+    assert!(job.authorities.len() == 1 && judge(&job, &only) && !judge(&job, &name("older")));
+    assert!(!judge(&Manifest { authorities: job.authorities, ..make_job(SUM) }, &only));
 }
 
 #[test]

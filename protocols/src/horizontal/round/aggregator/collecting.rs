@@ -116,6 +116,9 @@ impl AggregatorJob {
         let AggregatorPhase::Gathering(Gathering { round, attempt, .. }) = &self.phase else {
             return Vec::new();
         };
+        if self.charter.manifest.is_payments() {
+            return self.gather_for_payments(cx);
+        }
         let (round, attempt) = (*round, *attempt);
         let (floor, set, lacks) = (self.floor(), self.set(), self.lacks_groups());
         let active = self.parties.values().filter(|joined| joined.active);
@@ -149,23 +152,10 @@ impl AggregatorJob {
             }
         }
         let size = u32::try_from(roster.len()).unwrap_or(u32::MAX);
-        if self.charter.manifest.is_payments() && self.key.is_some() {
-            return self.carry(cx);
-        }
         let holders = self.charter.manifest.key_holders();
-        let all =
-            if self.charter.manifest.is_payments() { self.charter.manifest.max_parties } else { 0 };
-        if lacks
-            || companions.is_none()
-            || size < floor
-            || (self.key.is_none() && size < holders.max(all))
-        {
+        if lacks || companions.is_none() || size < floor || (self.key.is_none() && size < holders) {
             gathering.ready_ms = None;
             return self.too_few(cx, size);
-        }
-        if self.charter.manifest.is_payments() {
-            // All that the manifest names, and no others, take part.
-            return self.call_key(cx, roster);
         }
         let ready = *gathering.ready_ms.get_or_insert(cx.now_ms);
         if is_recalling {

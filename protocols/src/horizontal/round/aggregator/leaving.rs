@@ -94,6 +94,9 @@ impl AggregatorJob {
         let openers = self.charter.manifest.threshold.map_or(0, |spec| spec.threshold);
         let holders = self.charter.manifest.key_holders();
         match (self.charter.manifest.is_payments(), &self.key) {
+            (true, _) if self.charter.manifest.scores_payments() => {
+                self.charter.manifest.count_scoring_parties()
+            }
             (true, None) => self.charter.manifest.max_parties,
             // The network, and banks behind every opened sum.
             (true, Some(_)) => floor.max(openers).saturating_add(1),
@@ -107,7 +110,11 @@ impl AggregatorJob {
     pub(super) fn reachable(&self) -> u32 {
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         if let Workload::Payments(spec) = &self.charter.manifest.workload
-            && self.departures.is_gone(&spec.network)
+            && spec
+                .find_key_holder()
+                .into_iter()
+                .chain([&spec.network])
+                .any(|party| self.departures.is_gone(party))
         {
             return 0;
         }
@@ -145,6 +152,11 @@ impl AggregatorJob {
             AggregatorPhase::Gathering(gathering) => {
                 let attempt = gathering.attempt;
                 if cx.slept_past(self.patience_ends_ms(attempt)) {
+                    self.waiting_since_ms = cx.now_ms;
+                }
+            }
+            AggregatorPhase::Carrying(_) => {
+                if cx.slept_past(self.abandonment_ms()) {
                     self.waiting_since_ms = cx.now_ms;
                 }
             }

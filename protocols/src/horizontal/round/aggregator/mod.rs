@@ -242,7 +242,7 @@ pub struct AggregatorJob {
     // Since format 2; see `SINCE_1`.
     /// Parties that left, some of which are back.
     departures: Departures,
-    /// When the wait for enough parties began; 0 if that is not known.
+    /// When the wait for enough parties began, or a payments job last heard its network; 0 if that is not known.
     waiting_since_ms: u64,
     /// Parties of the open attempt whose values an earlier job has summed, with its result.
     summed: BTreeMap<Name, Signed<ResultRecord>>,
@@ -483,6 +483,7 @@ impl AggregatorJob {
                 Ok(Vec::new())
             }
             AggregatorPhase::Keying(_) => Ok(self.key_late(cx)),
+            AggregatorPhase::Carrying(_) => Ok(self.end_if_abandoned(cx)),
             AggregatorPhase::Releasing(_) => Ok(self.shares_late(cx)),
             _ => Ok(Vec::new()),
         }
@@ -637,6 +638,9 @@ impl AggregatorJob {
         let limits = &self.charter.manifest.deadlines;
         match &self.phase {
             AggregatorPhase::Gathering(gathering) => Some(match gathering.ready_ms {
+                Some(ready) if self.charter.manifest.is_payments() => {
+                    ready.saturating_add(limits.collect_ms)
+                }
                 Some(ready) => {
                     self.recall_ends_ms().unwrap_or_else(|| ready.saturating_add(limits.grace_ms))
                 }
@@ -648,6 +652,7 @@ impl AggregatorJob {
                 Some(frozen.attempt.open.deadline_ms.saturating_add(limits.key_ms))
             }
             AggregatorPhase::Keying(keying) => self.key_deadline(keying),
+            AggregatorPhase::Carrying(_) => Some(self.abandonment_ms()),
             AggregatorPhase::Releasing(bound) => self.share_deadline(bound),
             _ => None,
         }

@@ -1,5 +1,6 @@
 //! A whole job, and every fault: which code, who is blamed, that nothing is opened.
 
+mod by_accounts;
 mod kept;
 mod reference;
 mod strict;
@@ -1618,7 +1619,7 @@ fn terms_that_hide_nothing_or_cannot_be_opened_are_refused() {
         (|f| f.trees = 10_000, "60,000"),
         (|f| f.part_rows = 1025, "1,024"),
         (|f| f.versions = 2, "one model version"),
-        (|f| f.queries.total = (1 << 20) + 1, "2^20"),
+        (|f| f.rows_per_account = 0, "positive"),
         (|f| f.noise = Some(NoiseSpec { epsilon: 1e-3, ..noise(1.0) }), "budget"),
     ];
     for (change, word) in cases {
