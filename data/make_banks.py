@@ -8,12 +8,12 @@ from pathlib import Path
 ROWS = {1: (2400, 1000), 2: (1600, 600), 3: (2000, 700)}
 
 
-def draw_payment(draw: random.Random, month: int) -> str:
-    """Returns one row without its id. Each kind of fraud is too rare for one bank to learn it well."""
+def draw_payment(draw: random.Random, bank: int, month: int, day: int = 0) -> str:
+    """Returns one row without its id. Two kinds of fraud begin at each bank, and reach the others on 23 May."""
     amount, age = int(2.718 ** (2 + 5 * draw.random())), 18 + int(60 * draw.random())
     sex = "female" if draw.random() < 0.5 else "male"
     channel = ("app", "branch", "web")[int(3 * draw.random())]
-    hour, day = int(24 * draw.random()), 1 + int(28 * draw.random())
+    hour, day = int(24 * draw.random()), day or 1 + int(28 * draw.random())
     kinds = [
         channel == "web" and amount > 700,
         channel == "web" and 40 < age < 50 and amount < 20,
@@ -22,6 +22,8 @@ def draw_payment(draw: random.Random, month: int) -> str:
         channel == "app" and 11 < hour < 15 and 150 < amount < 400,
         age < 24 and hour > 20,
     ]
+    if (month, day) < (5, 23) and any(kinds) and not any(kinds[bank - 1 :: 3]):
+        return draw_payment(draw, bank, month, day)
     fraud = draw.random() < (0.97 if any(kinds) else 0.001)
     return f"2026-{month:02}-{day:02},{hour},{amount},{age},{sex},{channel},{int(fraud)}"
 
@@ -54,7 +56,7 @@ def main() -> None:
     draw = random.Random(1)
     for bank, counts in ROWS.items():
         for month, name, count in zip((5, 6), ("may", "june"), counts):
-            rows = [f"p{bank}{month}-{row},{draw_payment(draw, month)}\n" for row in range(1, count + 1)]
+            rows = [f"p{bank}{month}-{row},{draw_payment(draw, bank, month)}\n" for row in range(1, count + 1)]
             header = "id,date,hour,amount,age,sex,channel,fraud\n"
             Path(sys.argv[1], f"bank-{bank}-{name}.csv").write_text(header + "".join(rows))
 

@@ -300,11 +300,14 @@ pub(super) fn holds(kind: &ColumnKind, model: &ModelDocument) -> String {
     let has_splits = model.state.count_scoring_trees(&model.workload).is_some();
     let range = |offset: f64, scale_log2: i16| {
         let half = 2f64.powi(scale_log2.into());
-        format!(
-            "{} to {} (encoding range, not the range of the data)",
-            offset - half,
-            offset + half
-        )
+        let (low, high) = (offset - half, offset + half);
+        // A range around 0 would suggest negative hours or amounts.
+        let ends = if offset == 0.0 {
+            format!("of a size up to {high}")
+        } else {
+            format!("{low} to {high}")
+        };
+        format!("{ends} (encoding range, not the range of the data)")
     };
     match kind {
         ColumnKind::Numeric { offset, scale_log2 } => {

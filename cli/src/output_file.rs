@@ -1,5 +1,8 @@
 //! Checks the flags that name an output file. A result may replace an earlier result, but no input and nothing that cannot be
 //! made again.
+//!
+//! No output may have the ending of another format. In a CSV output, a text such as `=1+1` or `+A1` gets an apostrophe in
+//! front, which Quorate removes when it reads the file.
 
 use std::fs::File;
 use std::io::Read as _;

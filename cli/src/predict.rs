@@ -108,7 +108,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
             &files,
             &options,
             schema.as_deref(),
-            args.alerts,
+            (args.alerts, &args.limits),
             || open_output(args),
         );
     }
@@ -232,8 +232,9 @@ fn score(
         model,
         ScoringInput { origin, options, schema: &own, id, amount, reads_all: args.add.is_some() },
     )?;
-    scored.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    args.limits.check((model.schema()?, &[]), &scored.losses)?;
+    let schema = model.schema()?;
+    args.limits.check_names(|| schema.column_names())?;
+    args.limits.enforce("", &scored.check)?;
     Ok(scored)
 }
 

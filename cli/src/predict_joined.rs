@@ -4,29 +4,25 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{JoinedModel, JoinedScore, read_table};
+use quorate_client::internal::{JoinedModel, JoinedScore, KeyRule, read_table};
 use quorate_client::party::DataSource;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, Table, TableOrigin, spreadsheet_text};
-use quorate_client::vertical::block::losses;
 use quorate_client::vertical::part::outputs;
-use quorate_protocols::workload::{Block, Schema};
 
 use super::unusable::UnusableLimits;
-
-/// The share of a column's values beyond its range or levels that causes a warning.
-const DOUBTFUL_SHARE: f64 = 0.05;
 
 /// Reads a party's table under the job's names, and fails if it lacks a column of its `schema`.
 pub(super) fn read_party_table(
     file: &Path,
-    options: ReadOptions,
+    (options, rule): (ReadOptions, KeyRule),
     schema: &SchemaDocument,
     with_target: bool,
 ) -> anyhow::Result<Table> {
     let job = schema.file.adapted();
     let mut source = DataSource::from(TableOrigin::File(file.to_owned()));
-    let options = options.keeping(&schema.file.identifiers).keeping(&job.identifiers);
+    let options =
+        options.keeping(&schema.file.identifiers).keeping(&job.identifiers).matching(rule);
     (source.options, source.own) = (schema.declare_zones(options), schema.file.own());
     let columns = job.columns.iter().map(|column| &column.name).chain(&job.identifiers);
     let names = Vec::from_iter(columns.chain(job.target.iter().filter(|_| with_target)));
@@ -82,7 +78,12 @@ fn read_tables(
         let [at] = fitting[..] else {
             bail!("several tables have the columns of {name}; name its file {name}-SOMETHING.csv");
         };
-        tables.push(read_party_table(files.remove(at), options.clone(), &schema, false)?);
+        tables.push(read_party_table(
+            files.remove(at),
+            (options.clone(), model.key_rule),
+            &schema,
+            false,
+        )?);
     }
     Ok(tables)
 }
@@ -96,26 +97,20 @@ pub(super) fn run(
     open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
 ) -> anyhow::Result<()> {
     let (tables, spec) = (read_tables(model, files, options)?, model.spec());
-    let (mut columns, mut lost) = (Vec::new(), Vec::new());
+    limits.check_names(|| {
+        spec.blocks.iter().flat_map(|block| &block.columns).map(|column| &column.name)
+    })?;
     for (party, table) in tables.iter().enumerate() {
-        let block: &Block = model.block(party)?;
-        table.notes().iter().for_each(|note| eprintln!("warning: {}: {note}", block.party));
-        columns.extend(block.columns.iter().cloned());
-        lost.extend(losses(table, block)?);
-    }
-    let schema = Schema { columns, target: spec.target.clone(), classes: Vec::new() };
-    limits.check((&schema, &[]), &lost)?;
-    for loss in
-        lost.iter().filter(|loss| loss.share() > DOUBTFUL_SHARE || loss.missing == loss.rows)
-    {
-        eprintln!("warning: {loss}");
+        limits.enforce(
+            &format!("{}: ", model.block(party)?.party),
+            &model.check_input(party, table)?,
+        )?;
     }
     let (results, table, names) = (model.score(&tables)?, &tables[0], outputs(spec));
     if let Some(first) = results.iter().find_map(|result| result.note.as_ref()) {
         let count = results.iter().filter(|result| result.note.is_some()).count();
-        ensure!(count < results.len(), "no row has a joint score ({first}); correct the tables");
         eprintln!(
-            "warning: {count} of {} rows have no joint score; the column `note` says why",
+            "warning: {count} of {} rows have no joint score; the column `note` says why. The first: {first}",
             results.len()
         );
     }
@@ -124,15 +119,20 @@ pub(super) fn run(
     let text = |text: &str| spreadsheet_text(text).into_owned();
     let mut writer = csv::Writer::from_writer(open()?);
     let header = spec.identifiers.iter().chain(&names).map(|name| text(name));
-    writer
-        .write_record(["line".to_owned()].into_iter().chain(header).chain(["note".to_owned()]))?;
-    for (row, JoinedScore { values, note }) in results.iter().enumerate() {
+    let last = ["note"].into_iter().chain(model.has_linear_score().then_some("linear"));
+    writer.write_record(
+        ["line".to_owned()].into_iter().chain(header).chain(last.map(str::to_owned)),
+    )?;
+    for (row, JoinedScore { values, note, linear }) in results.iter().enumerate() {
         let mut cells = vec![table.line(row).to_string()];
         cells.extend(places.iter().map(|place| text(table.text(row, *place))));
         cells.extend(
             (0..names.len()).map(|at| values.get(at).map(f64::to_string).unwrap_or_default()),
         );
         cells.push(note.clone().unwrap_or_default());
+        cells.extend(
+            model.has_linear_score().then(|| linear.map(|own| own.to_string()).unwrap_or_default()),
+        );
         writer.write_record(cells)?;
     }
     writer.flush().context("cannot write the scores")

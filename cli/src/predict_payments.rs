@@ -12,11 +12,13 @@ use quorate_client::internal::{
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::payments::PaymentsError;
 use quorate_client::payments::bank::AccountBook;
+use quorate_client::payments::record::NETWORK_COLUMNS;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::wire::Name;
 
 use super::predict_joined::is_named_after;
+use super::unusable::UnusableLimits;
 
 /// Reads a table of payments or accounts, through the text of its schema file if it has one.
 pub(super) fn read_with<T>(
@@ -48,7 +50,7 @@ pub(super) fn run(
     files: &[&PathBuf],
     options: &ReadOptions,
     schema: Option<&str>,
-    alerts: Option<AlertChoice>,
+    (alerts, limits): (Option<AlertChoice>, &UnusableLimits),
     open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
 ) -> anyhow::Result<()> {
     let schema = |party: usize| match schema {
@@ -85,14 +87,11 @@ pub(super) fn run(
         warnings
             .extend(asked.count().list_warnings().iter().map(|doubt| format!("{bank}: {doubt}")));
     }
-    for warning in warnings
-        .into_iter()
-        .chain(notes)
-        .chain(model.list_warnings(&file))
-        .chain(count_unscored(&lines))
-    {
-        eprintln!("warning: {warning}");
-    }
+    let (mut check, columns) = (model.check_input(&file), NETWORK_COLUMNS.map(str::to_owned));
+    check.warnings = [warnings, notes, check.warnings].concat();
+    limits.check_names(|| columns.iter())?;
+    limits.enforce("", &check)?;
+    count_unscored(&lines).iter().for_each(|warning| eprintln!("warning: {warning}"));
     if let Some(choice) = alerts {
         lines.retain(|line| line.score.is_some());
         lines.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));

@@ -1,7 +1,8 @@
 //! `--max-unusable-share` of the commands that apply a model to a table on this machine.
 
-use anyhow::{bail, ensure};
+use anyhow::{anyhow, bail, ensure};
 use clap::Args;
+use quorate_client::internal::InputCheck;
 use quorate_client::learn::data::UnusableValues;
 use quorate_client::scoring::OTHERWISE;
 use quorate_protocols::workload::Schema;
@@ -12,7 +13,7 @@ const LEAST_ROWS: usize = 100;
 #[derive(Debug, Args)]
 pub(super) struct UnusableLimits {
     /// Maximum fraction of a column's values that may be outside the model's range or categories. An empty column counts as 1, and
-    /// `model evaluate` also counts missing labels, and gaps in numbers that had none. If a column exceeds it, the command fails.
+    /// `model evaluate` also counts missing labels, and gaps in numbers that had none. It also limits the rows that cannot be read. Beyond it, the command fails.
     /// Repeat the flag to give a column its own limit, such as `merchant=0.9`.
     #[arg(long, alias = "lose", value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]
     max_unusable_share: Vec<(Option<String>, f64)>,
@@ -50,6 +51,18 @@ impl UnusableLimits {
         Ok(())
     }
 
+    /// Prints the warnings of a scorer, and fails if its table is beyond a limit or has no usable row. `owner` begins each warning.
+    pub(super) fn enforce(&self, owner: &str, check: &InputCheck) -> anyhow::Result<()> {
+        check.warnings.iter().for_each(|warning| eprintln!("warning: {owner}{warning}"));
+        self.check_losses(&[], &check.losses)?;
+        if let Some((1.0.., what)) = &check.unusable_rows {
+            bail!("{owner}{what}. Correct the export");
+        }
+        check
+            .limit_unusable_rows(self.find("").unwrap_or(1.0))
+            .map_err(|error| anyhow!("{owner}{error}"))
+    }
+
     /// Fails if a column has more unusable values than its limit allows. Missing values count in the `complete` columns.
     pub(super) fn check(
         &self,
@@ -57,6 +70,10 @@ impl UnusableLimits {
         losses: &[UnusableValues],
     ) -> anyhow::Result<()> {
         self.check_names(|| schema.column_names())?;
+        self.check_losses(complete, losses)
+    }
+
+    fn check_losses(&self, complete: &[&str], losses: &[UnusableValues]) -> anyhow::Result<()> {
         for loss in losses {
             let is_empty = loss.missing == loss.rows && loss.rows >= LEAST_ROWS;
             let counts_gaps = is_empty || complete.contains(&loss.column.as_str());

@@ -1,4 +1,7 @@
 //! Implements the decision that a party's owner stores once: a schema, and a level of protection.
+//!
+//! With monthly budgets, a job charges each month of its window, whether that has rows or not. A party with a decision or a
+//! limit of trainings accepts only trainers that pass `remember` on to a `CsvTrainer`.
 
 use std::path::Path;
 use std::sync::Arc;

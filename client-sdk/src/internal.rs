@@ -12,13 +12,15 @@ pub use quorate_models::internal::write_beside;
 pub use quorate_models::internal::{
     AccountMatches, ForestSeeds, PaymentFile, PaymentRating, PaymentRules, PaymentScore,
     PaymentsModel, PaymentsRequest, PaymentsSource, PaymentsTraining, RequestedAccounts,
-    compare_scores, count_unscored, find_count_sigma, plan_in_clear, plan_payments, score_held_out,
+    count_unscored, find_count_sigma, pair_scores, plan_in_clear, plan_payments, score_held_out,
 };
 pub use quorate_models::internal::{AdaptEvent, AdaptInput, ChosenModel, MonthlyModels, adapt};
+pub use quorate_models::internal::{Gain, GainFigures, PairedScores, Trial, TrialBank, Verdict};
 pub use quorate_models::internal::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
     infer_schema_file,
 };
+pub use quorate_models::internal::{InputCheck, KeyRule, MergedKeys, RowScores, identify};
 pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
 pub use quorate_models::internal::{JoinedModel, JoinedScore, hide_people};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
@@ -28,7 +30,6 @@ pub use quorate_models::internal::{
 pub use quorate_models::internal::{
     ScoredTable, ScoringInput, count_alerts, rank_columns, read_all_rows,
 };
-pub use quorate_models::internal::{Trial, TrialBank, TrialGain};
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 
@@ -45,6 +46,8 @@ pub use crate::party::owner_rules::{OwnerRules, find_rules, pin_job_schema};
 pub use crate::party::payments::kept::ForestEnd;
 pub use crate::party::payments::labels::{Arrival, LabelJob};
 pub use crate::party::payments::limits::name_accounts;
-pub use crate::party::vertical::parts::{LINEAR_SCORES_REVEAL, read_stored_part};
+pub use crate::party::vertical::parts::{
+    LINEAR_SCORES_REVEAL, read_stored_ending, read_stored_part,
+};
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
 pub use crate::retiring::{list_job_authorities, retire_authority};

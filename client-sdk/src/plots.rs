@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use quorate_pages::{BarPart, Escaped, HtmlTable, Plot, SvgChart, figure, make_curve};
+use quorate_pages::{BarPart, HtmlTable, Plot, SvgChart, figure, make_curve};
 
 use crate::api::Evaluation;
 use crate::learn::LearnError;
@@ -24,8 +24,6 @@ pub struct ModelPlots {
     pub importance: Vec<(String, f64)>,
     /// Whether these are shares of the contributions on the banks' rows, and not of the gain.
     pub counts_contributions: bool,
-    /// What the figures say, in words.
-    pub verdict: String,
 }
 
 /// Returns the columns with their shares of the gain. Sealed trees have none, and noise decides too many of their splits to count those.
@@ -51,7 +49,7 @@ impl ModelPlots {
         let chart = SvgChart {
             id: "gains",
             title: &format!("Each bank's gain, in {measure}"),
-            description: "The table below has the same figures.".to_owned(),
+            description: "The table above has the same figures.".to_owned(),
             x_name: "bank",
             labels: &Vec::from_iter(self.banks.iter().map(|(name, _)| name.clone())),
             events: &[],
@@ -117,9 +115,6 @@ fn draw_calibration(f: &mut fmt::Formatter<'_>, known: &Evaluation) -> fmt::Resu
 
 impl fmt::Display for ModelPlots {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.verdict.is_empty() {
-            write!(f, "<p>{}</p>", Escaped(&self.verdict))?;
-        }
         f.write_str("<div class=\"plots\">")?;
         if !self.banks.is_empty() {
             f.write_str(&figure(|f| self.draw_gains(f)))?;

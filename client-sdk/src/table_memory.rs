@@ -4,6 +4,9 @@
 //! authorities [check](quorate_protocols::policy::companions) these numbers. A job counts the rows that it is given, or the party
 //! stops: the store keeps sketches, and no rows.
 //!
+//! A job without noise may lower `max_rows` without consent if the new limit is at least 10,000 and well above the table's
+//! size. A party warns if it is given an older table than its last job used.
+//!
 //! # Security
 //! Others see a party's version numbers, and whether it stops. Both depend on the file and the owner's schema file, or else the data
 //! set's first exact job, but not on what a job asks about the values.

@@ -1,6 +1,7 @@
 //! What the party needs of this crate. Only Quorate's own crates may use this module; it can change
 //! in any release.
 
+pub use crate::input_check::InputCheck;
 pub use crate::job::draft::JobDraft;
 pub use crate::job::payments::{PaymentsRequest, plan_payments};
 pub use crate::job::resolve::Services;
@@ -10,8 +11,9 @@ pub use crate::learn::adapt::{
     AdaptEvent, AdaptInput, AdaptReport, ChosenModel, MonthlyModels, adapt,
 };
 pub use crate::learn::blocks::RowBlocks;
+pub use crate::learn::choice::gain::{Gain, GainFigures, PairedScores, Verdict};
 pub use crate::learn::choice::regression::find_regression;
-pub use crate::learn::choice::trial::{Trial, TrialBank, TrialGain};
+pub use crate::learn::choice::trial::{Trial, TrialBank};
 pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
 pub use crate::learn::fit::{FittedBlocks, check_sharded};
 pub use crate::learn::learner::contribute_blocks;
@@ -24,7 +26,7 @@ pub use crate::learn::units::is_mostly_lost;
 pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::month::labels::find_label_fault;
 pub use crate::month::{MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults};
-pub use crate::payments::file::{PaymentFile, PaymentScore, compare_scores, count_unscored};
+pub use crate::payments::file::{PaymentFile, PaymentScore, count_unscored, pair_scores};
 pub use crate::payments::kept_model::{PaymentRating, PaymentsModel, spread_classes};
 pub use crate::payments::matches::{AccountMatches, RequestedAccounts};
 pub use crate::payments::reader::PaymentsSource;
@@ -45,6 +47,7 @@ pub use crate::scored_table::{ScoredTable, ScoringInput, count_alerts};
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
 pub use crate::table::folder::list_table_files;
+pub use crate::table::keys::{KeyRule, MergedKeys, identify};
 pub use crate::table::month_filter::{MonthFilter, is_month};
 pub use crate::table::shards::{AnswerVisitor, ShardRunner, wrap_shards};
 pub use crate::table::sketch::{
@@ -54,5 +57,6 @@ pub use crate::table::time_parts::doubt_local_times;
 pub use crate::table::window::OtherMonths;
 pub use crate::table::words::code_key;
 pub use crate::vertical::joined::{JoinedModel, JoinedScore, VerticalPart, hide_people};
-pub use crate::vertical::linear_part::LinearPart;
+pub use crate::vertical::linear_ending::{LinearEnding, RowScores};
+pub use crate::vertical::linear_part::{LinearPart, OthersScores};
 pub use crate::vertical::plan::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};

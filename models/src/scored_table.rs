@@ -1,8 +1,9 @@
 //! Scores a table, chooses its alerts and explains them, for the program and for Python.
 
+use crate::input_check::InputCheck;
 use crate::learn::LearnError;
 use crate::learn::boost::OwnCovers;
-use crate::learn::data::{Dataset, UnusableValues};
+use crate::learn::data::Dataset;
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::learn::reasons::Reasons;
@@ -35,8 +36,7 @@ pub struct ScoredTable {
     pub scores: Vec<Vec<f64>>,
     /// Each score times the size of the row's amount. Debits may be negative.
     pub expected_losses: Option<Vec<f64>>,
-    pub losses: Vec<UnusableValues>,
-    pub warnings: Vec<String>,
+    pub check: InputCheck,
 }
 
 impl ScoredTable {
@@ -51,20 +51,22 @@ impl ScoredTable {
             return Err(LearnError::Data("an amount needs a target with two classes".to_owned()));
         }
         let used = schema.columns.iter().map(|column| column.name.as_str()).chain(id).chain(amount);
-        let (mut table, mut warnings) =
+        let (mut table, warnings) =
             own.read_table(origin, options, &schema.target, (!reads_all).then(|| used.collect()))?;
         let rows = RowsToScore::read(&mut table, schema, &OwnColumns::default()).map_err(|error| {
             LearnError::Data(format!(
                 "the rows do not fit the model; use --schema to map their column names, values and units: {error}"
             ))
         });
-        let RowsToScore { data, mut losses, warnings: more } = rows?;
-        let negative = own.count_negative(&table);
-        if negative.is_empty() {
-            warnings.extend(doubt_signs(model, &data));
+        let RowsToScore { data, losses, warnings: more } = rows?;
+        let mut check = InputCheck { losses, warnings, ..InputCheck::default() };
+        if !check.check_signs(&table, own) {
+            let (losses, warnings): (Vec<_>, Vec<_>) =
+                doubt_signs(model, &data).into_iter().unzip();
+            check.losses.extend(losses);
+            check.warnings.extend(warnings);
         }
-        warnings.extend(more);
-        losses.extend(negative);
+        check.warnings.extend(more);
         let scores = model.scores(&data)?;
         let weigh = |name| {
             let amounts = table.numbers(table.position(&own.name_in_job(&table, name))?)?;
@@ -73,7 +75,7 @@ impl ScoredTable {
             losses.collect::<Result<Vec<f64>, LearnError>>()
         };
         let expected_losses = amount.map(weigh).transpose()?;
-        Ok(Self { table, data, scores, expected_losses, losses, warnings })
+        Ok(Self { table, data, scores, expected_losses, check })
     }
 
     /// Returns the probability of a row's last class, or its number.

@@ -2,10 +2,11 @@
 
 use quorate_protocols::workload::Schema;
 
+use crate::input_check::InputCheck;
 use crate::learn::LearnError;
 use crate::learn::data::{Dataset, UnusableValues};
 pub use crate::learn::units::MOST_LOST;
-use crate::learn::units::{doubt_units, is_mostly_lost};
+use crate::learn::units::find_reaches;
 use crate::table::{OwnColumns, Table};
 
 /// What to do about a column that loses much.
@@ -35,12 +36,9 @@ impl RowsToScore {
         let absent = table.fill_absent_times(&schema.columns);
         let rows: Vec<usize> = (0..table.rows()).collect();
         let (data, losses) = Dataset::to_score(table, schema, &rows)?;
-        let mut warnings = [table.notes(), &units, &absent].concat();
-        warnings.extend(losses.iter().map(ToString::to_string));
-        let lost = losses.iter().filter(|loss| is_mostly_lost(Some(schema), loss) && loss.rows > 1);
-        warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));
-        warnings.extend(doubt_units(schema, &data));
-        warnings.extend(table.warn_of_local_times(&schema.columns));
+        let InputCheck { losses, warnings, .. } =
+            InputCheck::new(table, schema, losses, find_reaches(&data));
+        let warnings = [table.notes(), &units, &absent, &warnings].concat();
         Ok(Self { data, losses, warnings })
     }
 }

@@ -1,5 +1,8 @@
 //! Implements the scratch file that holds a large table while a job runs. The system caches it for as long as memory allows.
 //!
+//! If the folder is full or read-only, the rows stay in memory. The 2 GB beyond the table's nine bytes a cell are needed only
+//! while trees find their bins.
+//!
 //! # Security
 //! The file has no name, and is encrypted with a key that exists only in memory. So no row outlives the process.
 

@@ -29,7 +29,9 @@ pub fn seed_noise_from(read: fn() -> Option<String>) {
 #[cfg(feature = "seeded-noise")]
 #[must_use]
 pub fn find_test_seed(purpose: &str, drawer: &str, round: u32) -> Option<Secret<[u8; 32]>> {
-    let seed = NOISE_SEED.get()?()?;
+    // A stored job must find its layout of payments again, so a test asks for a seeded one by name.
+    let seed =
+        NOISE_SEED.get()?().filter(|seed| purpose != "layout" || seed.starts_with(purpose))?;
     let parts = [seed.as_bytes(), purpose.as_bytes(), drawer.as_bytes(), &round.to_le_bytes()];
     Some(Secret::new(quorate_crypto::merkle::hash_parts("quorate/test-seed/1", &parts).0))
 }

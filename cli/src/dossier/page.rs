@@ -5,13 +5,14 @@ use core::fmt::Write as _;
 use quorate_pages::{Clean, Escaped, HtmlTable, document};
 
 use super::claims::{Claim, ClaimSupport, Dossier, FigureTable};
+use crate::train::GainTable;
 
 const STYLE: &str = "\
 body{margin:2rem auto;max-width:60rem;padding:0 1rem;font:15px/1.5 system-ui,sans-serif;color:#1c1f23;background:#fff}\
 h1{font-size:1.6rem}h2{font-size:1.15rem;margin:2rem 0 .5rem;border-bottom:1px solid #d9dcdf}h3{font-size:1rem;margin:1rem 0 .3rem}\
 table{border-collapse:collapse;font-size:.9rem;width:100%}th,td{padding:.25rem .6rem .25rem 0;text-align:left;vertical-align:top;\
 border-bottom:1px solid #eceeef;overflow-wrap:anywhere}thead th{color:#5a6169;font-weight:400}tbody th{font-weight:600;width:16rem}\
-.proved{color:#176b45}.stated{color:#7a5a00}.not-known{color:#a32626}small{color:#5a6169}\
+.proved{color:#176b45}.stated{color:#7a5a00}.not-known{color:#a32626}small{color:#5a6169}summary{margin-top:2rem;cursor:pointer;font-weight:600}\
 .plots{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(24rem,100%),1fr));gap:0 2rem}figure{margin:0;break-inside:avoid}\
 .plot{width:100%;height:auto}.grid{stroke:#d9dcdf}.tick{fill:#5a6169;font-size:13px}figure tbody th{font-weight:400;width:50%}\
 .s0{fill:#1f6fb4}.s1{fill:#d9821a}.s2{fill:#1a8f6b}.c0{color:#5a6169}.c1{color:#1f6fb4}.c0.curve{stroke-dasharray:7 5}\
@@ -34,8 +35,16 @@ const fn mark(standing: ClaimSupport) -> (&'static str, &'static str) {
 pub(super) fn html(dossier: &Dossier) -> String {
     let title = Escaped(&dossier.title);
     let plots = dossier.plots.as_ref().map(ToString::to_string).unwrap_or_default();
+    let opening = dossier.gains.as_ref().map(render_gains).unwrap_or_default();
+    let [fold, unfold] = match dossier.gains {
+        Some(_) => [
+            "<details><summary>Provenance: the settings, data, participants and hashes of this model</summary>",
+            "</details>",
+        ],
+        None => [""; 2],
+    };
     let mut out = format!(
-        "<h1>{title}</h1>{plots}<p>A claim \
+        "<h1>{title}</h1>{opening}{plots}{fold}<p>A claim \
          is <span class=\"proved\">proved</span> if this program checked its signatures or recomputed it. It is \
          <span class=\"stated\">stated</span> if a source asserts it without proof, and <span \
          class=\"not-known\">not known</span> if it has no source. This page does not prove that a party's data \
@@ -51,7 +60,28 @@ pub(super) fn html(dossier: &Dossier) -> String {
         }
         out.extend(part.tables.iter().map(render_figures));
     }
-    document(&dossier.title, &format!("<style>{STYLE}</style>"), &out)
+    document(&dossier.title, &format!("<style>{STYLE}</style>"), &(out + unfold))
+}
+
+fn render_gains(gains: &GainTable) -> String {
+    if gains.rows.is_empty() {
+        return String::new();
+    }
+    let (table, notes) = (render_table(&gains.header, &gains.rows), gains.notes.join(" "));
+    format!(
+        "{table}<p>{}</p><p><small>{}. {}</small></p>",
+        Escaped(&gains.verdict),
+        GainTable::TITLE,
+        Escaped(&notes)
+    )
+}
+
+fn render_table(header: &[impl AsRef<str>], rows: &[Vec<String>]) -> String {
+    let mut table = HtmlTable::new(rows);
+    for (column, name) in header.iter().enumerate() {
+        table = table.text(name.as_ref(), |row| row.get(column).map_or("", String::as_str));
+    }
+    table.to_string()
 }
 
 fn render_claim(claim: &Claim) -> String {
@@ -65,10 +95,7 @@ fn render_claim(claim: &Claim) -> String {
 
 fn render_figures(figures: &FigureTable) -> String {
     let (class, word) = mark(figures.standing);
-    let mut table = HtmlTable::new(&figures.rows);
-    for (column, name) in figures.header.iter().enumerate() {
-        table = table.text(name, |row| row.get(column).map_or("", String::as_str));
-    }
+    let table = render_table(&figures.header, &figures.rows);
     format!("<h3>{} <small class=\"{class}\">{word}</small></h3>{table}", Escaped(&figures.title))
 }
 

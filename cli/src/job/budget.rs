@@ -1,4 +1,9 @@
 //! `quorate job budget`: what a job's noise costs, and what its data set has left at an authority.
+//!
+//! An authority lists all its budgets at `GET /v1/budget?delta=D`. Each role charges a budget in the same transaction as the
+//! action that spends it, at a delta of at most 10^-6. A payments job is charged once per trained model. `job create` checks
+//! the label budgets of a vertical job, with the default limit of 10. If vertical and other jobs share a budget, it bounds what
+//! they reveal about a row's label, but not about the row's existence.
 
 use anyhow::{bail, ensure};
 use quorate_client::api::{AuthorityInfo, JobStatus};

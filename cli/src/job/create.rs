@@ -331,6 +331,9 @@ async fn create_job(
             },
         }),
     };
+    if args.file.is_none() && draft.vertical.is_some() {
+        draft.vertical_edition = Some(2);
+    }
     args.keys.apply(&mut draft);
     let epsilon = args.forest.find_default_epsilon(&args.settings);
     args.settings.set_privacy(&mut draft, earlier.as_ref(), epsilon)?;
@@ -406,12 +409,18 @@ async fn post(
     // Before the schema leaves this machine.
     job.check_values()?;
     let body = serde_json::to_vec(&to_request(job.clone()))?;
+    let names_alignment = job.is_second_vertical;
     preflight(client, job, limits_labels, tell).await?;
     let path = earlier.map_or_else(
         || "/v1/jobs".to_owned(),
         |model| format!("/v1/jobs?earlier_job={}&earlier_model={}", model.job, model.hash()),
     );
-    Ok(client.post(&path, body).await?)
+    let answer: serde_json::Value = client.post(&path, body).await?;
+    let created: JobCreated = serde_json::from_value(answer.clone())?;
+    if names_alignment {
+        vertical::check_alignment(created.job, answer["manifest"].as_str())?;
+    }
+    Ok(created)
 }
 
 /// Prints the id of a new job, and what it waits for.

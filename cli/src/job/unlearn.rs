@@ -2,6 +2,9 @@
 //!
 //! Exact sums without the party could be subtracted from the earlier ones, so the authorities decrypt them only with its
 //! consent. The command looks up that consent to write a job that can finish. The authorities alone enforce the rule.
+//!
+//! Retraining with noise has epsilon 8, and needs a logistic regression without fair or robust training. Unless
+//! `--retrain noisy` forces it, it also needs n ≥ 3 remaining parties and at most n² parameters.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

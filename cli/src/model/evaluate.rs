@@ -1,4 +1,8 @@
 //! `quorate model evaluate`: an evaluation or a comparison on one's own rows, without a job.
+//!
+//! For `--check`, rows repeat if over 1 % of all rows or 10 % of the positive ones are duplicates, and some column, such as an
+//! id, is nearly unique apart from them. Labels seem late if the newest days have under a third of the positive rows that
+//! earlier days suggest, beyond chance.
 
 use std::path::PathBuf;
 

@@ -59,6 +59,11 @@ pub(super) fn print_json(event: &PartyEvent) {
     }
 }
 
+/// Prints a line that belongs to no event.
+pub(super) fn print_text(text: &str) {
+    print(&(JOB.try_with(|job| format!("{}: ", short(job))).unwrap_or_default() + text));
+}
+
 pub(super) fn print_line(event: &PartyEvent) {
     let job = JOB.try_with(|job| format!("{}: ", short(job))).unwrap_or_default();
     let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);

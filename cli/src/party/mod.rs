@@ -41,7 +41,6 @@ use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{TableOrigin, spreadsheet_text, to_numpy};
-use quorate_client::vertical::part;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
@@ -193,8 +192,8 @@ struct Participation {
     /// Maximum fraction of a column's values, from 0 to 1, that may be outside the job's range or
     /// categories. If a column exceeds it, the party contributes no rows, which the other parties
     /// cannot see, and exits with an error when the job is done. Without --seen-alone, the first
-    /// exact sum on a data set decides for all later ones. In jobs with noise and in vertical jobs,
-    /// it only warns you.
+    /// exact sum on a data set decides for all later ones. In jobs with noise, it only warns you. A vertical
+    /// party or a payment network fails before it joins, also for this share of unreadable rows.
     #[arg(long, alias = "lose", value_name = "SHARE")]
     max_unusable_share: Option<f64>,
     /// Weight of each vector in an averaging job, in rows.
@@ -640,6 +639,8 @@ async fn until_end(
     }
     let end = run_to_end(party, job, data).await?;
     let outcome = end.outcome().into();
+    let model_time = || args.model.as_ref().and_then(|file| file.metadata().ok()?.modified().ok());
+    let time_before = model_time();
     match end {
         JobEnd::Rounds { finished, rows, uncounted } => {
             // A job that ended before its first sum has no model.
@@ -683,8 +684,7 @@ async fn until_end(
         }
         JobEnd::Linear(LinearEnd { finished, document, scores }, spec, table) => {
             if let Some(file) = args.scores.as_ref().filter(|_| finished.outcome == Outcome::Done) {
-                let rows = scores.iter().map(|(row, values)| (row, values.clone()));
-                write(file, trees::to_csv((&spec, &table), &part::outputs(&spec), rows)?)?;
+                write(file, trees::to_linear_csv((&spec, &table), &scores)?)?;
             }
             if let Some(file) = &args.model {
                 keep_result(party, job, &finished.outcome, file, document.as_bytes())?;
@@ -692,8 +692,12 @@ async fn until_end(
             if let (Some(file), Some(replay)) = (&args.insecure_replay, &finished.replay) {
                 write(file, &serde_json::to_string(replay)?)?;
             }
-            erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
+            erase_rows(party, job, &finished.outcome, !scores.joint.is_empty(), args).await?;
         }
+    }
+    // Otherwise the file has kept its model, and the last line has said so.
+    if let Some(file) = args.model.as_ref().filter(|_| !args.json && model_time() != time_before) {
+        lines::print_text(&format!("the model is in {}", file.display()));
     }
     Ok(outcome)
 }
@@ -835,7 +839,9 @@ fn write(file: &Path, text: impl AsRef<[u8]>) -> anyhow::Result<()> {
 /// anomalous, and the payment's id.
 fn payment_scores(finished: &NetworkFinished, ids: &[String]) -> anyhow::Result<String> {
     let mut lines = CsvLines::new(["row", "score", "message_id"].into_iter())?;
-    for (row, score) in &finished.scores {
+    let mut scores = finished.scores.clone();
+    scores.sort_by_key(|(row, _)| *row);
+    for (row, score) in &scores {
         let id = ids.get(*row).cloned().unwrap_or_default();
         lines.add([(row + 1).to_string(), score.to_string(), id].into_iter())?;
     }

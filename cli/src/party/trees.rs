@@ -1,6 +1,7 @@
-//! Writes the files of a vertical job of boosted trees.
+//! Writes the files of a vertical job.
 
 use quorate_client::api::Hex32;
+use quorate_client::internal::RowScores;
 use quorate_client::party::{Party, VerticalTreesFinished};
 use quorate_client::table::Table;
 use quorate_client::vertical::part::outputs;
@@ -38,20 +39,57 @@ pub(super) async fn write_results(
     erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await
 }
 
+/// Returns the scores of a linear job. With a last model, each line also has a note and the plain score.
+pub(super) fn to_linear_csv(
+    (spec, table): (&VerticalSpec, &Table),
+    scores: &RowScores,
+) -> anyhow::Result<String> {
+    let Some(linear) = &scores.linear else {
+        return to_csv(
+            (spec, table),
+            &outputs(spec),
+            scores.joint.iter().map(|(row, values)| (row, values.clone())),
+        );
+    };
+    let joint = scores.joint.iter().zip(linear).map(|((row, values), plain)| {
+        (row, values.clone(), vec![String::new(), plain.to_string()])
+    });
+    let note = || vec!["alone: another party lacks this identifier".to_owned(), String::new()];
+    let mut rows = Vec::from_iter(
+        joint.chain(scores.alone.iter().map(|(row, score)| (row, vec![*score], note()))),
+    );
+    rows.sort_by_key(|(row, ..)| **row);
+    write_lines((spec, table), (&outputs(spec), &["note", "linear"]), rows.into_iter())
+}
+
 /// Returns one line for each row: its number in the party's file, from 1, its values, and its identifiers.
-pub(super) fn to_csv<'a>(
+fn to_csv<'a>(
     (spec, table): (&VerticalSpec, &Table),
     names: &[String],
     rows: impl Iterator<Item = (&'a usize, Vec<f64>)>,
 ) -> anyhow::Result<String> {
+    write_lines((spec, table), (names, &[]), rows.map(|(row, values)| (row, values, Vec::new())))
+}
+
+/// As [`to_csv`], with some `last` columns of texts.
+fn write_lines<'a>(
+    (spec, table): (&VerticalSpec, &Table),
+    (names, last): (&[String], &[&str]),
+    rows: impl Iterator<Item = (&'a usize, Vec<f64>, Vec<String>)>,
+) -> anyhow::Result<String> {
     let places = spec.identifiers.iter().map(|name| table.position(name));
     let places = places.collect::<Result<Vec<_>, _>>()?;
-    let header = names.iter().chain(&spec.identifiers).map(String::as_str);
+    let header =
+        names.iter().chain(&spec.identifiers).map(String::as_str).chain(last.iter().copied());
     let mut lines = CsvLines::new(["row"].into_iter().chain(header))?;
-    for (row, values) in rows {
+    for (row, values, texts) in rows {
         let ids = places.iter().map(|place| table.text(*row, *place).to_owned());
         lines.add(
-            [(row + 1).to_string()].into_iter().chain(values.iter().map(f64::to_string)).chain(ids),
+            [(row + 1).to_string()]
+                .into_iter()
+                .chain(values.iter().map(f64::to_string))
+                .chain(ids)
+                .chain(texts),
         )?;
     }
     lines.text()

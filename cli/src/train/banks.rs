@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::internal::{
     JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, find_table_fault,
+    identify,
 };
 use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
@@ -18,7 +19,7 @@ use quorate_protocols::wire::Name;
 
 use super::TrainArgs;
 use super::flags::join_flag;
-use super::remarks::{fold_similar, name_tables};
+use super::remarks::{fold_similar, keep_news, name_tables};
 use super::workspace::Workspace;
 use crate::remarks::print_remark;
 use crate::rows;
@@ -246,7 +247,8 @@ async fn split_table(
         shares.iter_mut().for_each(Vec::clear);
         for row in all {
             let next = parts.len() % PARTS;
-            shares[*parts.entry(table.text(row, column)).or_insert(next)].push(row);
+            shares[*parts.entry(identify(table.text(row, column)).to_string()).or_insert(next)]
+                .push(row);
         }
     }
     let mut banks = Vec::new();
@@ -296,9 +298,12 @@ fn strip_path<'a>(message: &'a str, file: &Path) -> &'a str {
     names.iter().find_map(strip).unwrap_or(message)
 }
 
-/// Prints the warnings and notes of each bank.
+/// Prints the warnings and notes of each bank, except those that the command has already printed.
 pub(super) fn tell_remarks(banks: &[Bank], remarks: impl IntoIterator<Item = Vec<Remark>>) {
-    let tables: Vec<_> = banks.iter().map(|bank| bank.label.as_str()).zip(remarks).collect();
+    let labels = banks.iter().map(|bank| bank.label.as_str());
+    let tables = Vec::from_iter(
+        labels.zip(remarks).map(|(label, remarks)| (label, keep_news(label, remarks))),
+    );
     fold_similar(name_tables(&tables)).into_iter().for_each(print_remark);
 }
 

@@ -1,157 +1,166 @@
-//! The table that shows each bank's own result beside the joint one.
+//! The table that ends every training: each bank's own result beside the joint one.
 
-use std::cmp::Ordering;
-
-use quorate_client::learn::compare::{JointAndOwn, JointAndOwnErrors};
-use serde::Serialize;
+use quorate_client::internal::{Gain, GainFigures, PairedScores, Verdict};
+use quorate_client::learn::compare::JointAndOwn;
 
 /// Stands for a figure that too few rows support.
 const NO_FIGURE: &str = "-";
 
-/// Cases below which a comparison is rough.
-const FEW_CASES: usize = 100;
+/// The name of the line for all banks together.
+const ALL: &str = "all";
 
-/// The joint model beside a bank's own, on that bank's validation rows.
-#[derive(Clone, Copy, Serialize)]
-#[serde(untagged)]
-pub(super) enum BankGain {
-    Classes(JointAndOwn),
-    Number(JointAndOwnErrors),
-}
-
-impl BankGain {
-    /// Returns the main measure, whether less is better, and its values for the own and the joint model.
-    fn find_main(self) -> ((&'static str, bool), [f64; 2]) {
-        match self {
-            Self::Classes(JointAndOwn { own, joint, .. }) => {
-                match own.average_precision.zip(joint.average_precision) {
-                    Some(both) => (("average precision", false), both.into()),
-                    None => (("AUC", false), [own.auc, joint.auc]),
-                }
-            }
-            Self::Number(errors) => (("RMSE", true), [errors.own_rmse, errors.joint_rmse]),
-        }
-    }
-
-    /// Returns the heading and the text of each cell.
-    fn list_cells(&self) -> Vec<(&'static str, String)> {
-        let figure = |value: f64| format!("{value:.3}");
-        match self {
-            Self::Classes(JointAndOwn { rows, positives, joint, own }) => {
-                let cells = [
-                    ("rows", Some(rows.to_string())),
-                    ("cases", positives.map(|cases| cases.to_string())),
-                    ("AP alone", own.average_precision.map(figure)),
-                    ("AP joint", joint.average_precision.map(figure)),
-                    ("AUC alone", Some(figure(own.auc))),
-                    ("AUC joint", Some(figure(joint.auc))),
-                ];
-                cells.into_iter().filter_map(|(heading, cell)| Some((heading, cell?))).collect()
-            }
-            Self::Number(errors) => vec![
-                ("rows", errors.rows.to_string()),
-                ("RMSE alone", format!("{:.4}", errors.own_rmse)),
-                ("RMSE joint", format!("{:.4}", errors.joint_rmse)),
-            ],
-        }
-    }
-}
-
+/// The gain of each bank that has enough rows, and of all together.
 #[derive(Default)]
+pub(super) struct Gains {
+    pub(super) banks: Vec<Option<Gain>>,
+    pub(super) all: Option<Gain>,
+}
+
+impl Gains {
+    pub(super) fn judge(banks: Vec<PairedScores>) -> Self {
+        let own = Vec::from_iter(
+            banks.iter().map(|scores| scores.has_enough().then(|| scores.judge()).flatten()),
+        );
+        let all =
+            if let [Some(only)] = own[..] { Some(only) } else { PairedScores::join(banks).judge() };
+        Self { banks: own, all }
+    }
+
+    /// Returns a warning if the joint model loses to the banks' own, over all rows.
+    pub(super) fn warn_of_loss(&self) -> Option<String> {
+        let all = self.all.filter(|all| all.figures.loses())?;
+        let ((measure, _), [own, joint]) = all.figures.find_main();
+        let chance =
+            if all.verdict == Verdict::WithinChance { ", which can be chance" } else { "" };
+        Some(format!(
+            "the joint model does no better than the model alone: its {measure} over all rows is {joint:.3} instead of \
+             {own:.3}{chance}. Try more rows, another --model, or a higher --epsilon if there is one"
+        ))
+    }
+}
+
+/// A further column, with the average precision that each bank and then all get from another model.
+pub(super) struct OtherModel<'a> {
+    pub(super) heading: &'static str,
+    pub(super) name: &'static str,
+    pub(super) precisions: &'a [Option<f64>],
+}
+
+/// Returns the heading and the text of each cell. Scripts may read them by position, so new ones come last.
+fn list_cells(
+    gain: &Gain,
+    others: impl Iterator<Item = (&'static str, Option<f64>)>,
+) -> Vec<(&'static str, String)> {
+    let figure = |value: f64| format!("{value:.3}");
+    let mut cells = match gain.figures {
+        GainFigures::Classes(JointAndOwn { rows, positives, joint, own }) => {
+            let cells = [
+                ("rows", Some(rows.to_string())),
+                ("cases", positives.map(|cases| cases.to_string())),
+                ("AP alone", own.average_precision.map(figure)),
+                ("AP joint", joint.average_precision.map(figure)),
+                ("AUC alone", Some(figure(own.auc))),
+                ("AUC joint", Some(figure(joint.auc))),
+            ];
+            cells.into_iter().filter_map(|(heading, cell)| Some((heading, cell?))).collect()
+        }
+        GainFigures::Number(errors) => vec![
+            ("rows", errors.rows.to_string()),
+            ("RMSE alone", format!("{:.4}", errors.own_rmse)),
+            ("RMSE joint", format!("{:.4}", errors.joint_rmse)),
+        ],
+    };
+    cells.extend(
+        others.map(|(heading, value)| (heading, value.map_or(NO_FIGURE.to_owned(), figure))),
+    );
+    cells.extend(
+        [("mean score", gain.mean_score), ("true rate", gain.true_rate)]
+            .map(|(heading, value)| (heading, format!("{value:.4}"))),
+    );
+    cells
+}
+
+#[derive(Debug, Default)]
 pub(crate) struct GainTable {
     pub(crate) header: Vec<&'static str>,
     pub(crate) rows: Vec<Vec<String>>,
     /// The main measure, and whether less is better.
     pub(crate) measure: (&'static str, bool),
-    /// Each bank that has figures, with that measure of its own and of the joint model.
+    /// Each line's name, with that measure of the own and of the joint model.
     pub(crate) pairs: Vec<(String, [f64; 2])>,
-    /// How the rows were chosen, and which banks gain.
-    pub(crate) sentences: Vec<String>,
+    /// One sentence on who gains.
+    pub(crate) verdict: String,
+    /// How to read the table.
+    pub(crate) notes: Vec<String>,
 }
 
 impl GainTable {
     pub(crate) const TITLE: &str = "On each bank's rows that neither model has seen";
 
-    /// Returns a line for each named bank, or `None` if no bank has figures.
-    pub(super) fn new(banks: &[(&str, Option<BankGain>)]) -> Option<Self> {
-        let first = banks.iter().find_map(|(_, gain)| *gain)?;
-        let headings = first.list_cells();
-        let line = |(name, gain): &(&str, Option<BankGain>)| {
-            let cells = gain.iter().flat_map(BankGain::list_cells).map(|(_, cell)| cell);
-            let cells = cells.chain(std::iter::repeat(NO_FIGURE.to_owned())).take(headings.len());
-            [(*name).to_owned()].into_iter().chain(cells).collect()
-        };
-        let header =
-            ["bank"].into_iter().chain(headings.iter().map(|(heading, _)| *heading)).collect();
-        let pairs = banks
-            .iter()
-            .filter_map(|(name, gain)| Some(((*name).to_owned(), (*gain)?.find_main().1)));
-        let (rows, measure) = (banks.iter().map(line).collect(), first.find_main().0);
-        let mut table =
-            Self { header, rows, measure, pairs: pairs.collect(), sentences: Vec::new() };
-        table.sentences.push(table.describe_gains());
-        let is_rough = |gain| {
-            matches!(
-                gain,
-                Some(BankGain::Classes(JointAndOwn { positives: Some(..FEW_CASES), .. }))
-            )
-        };
-        table.sentences.extend(
-            banks.iter().any(|bank| is_rough(bank.1)).then(|| {
-                format!("With under {FEW_CASES} cases, a difference of 0.05 can be chance.")
-            }),
+    /// Returns the table of the named banks, unless all together have no figures. `choices` say how their rows were chosen.
+    pub(super) fn new(
+        names: &[&str],
+        gains: &Gains,
+        others: &[OtherModel<'_>],
+        choices: &[String],
+    ) -> Option<Self> {
+        let (all, others) =
+            (gains.all?, || others.iter().filter(|other| !other.precisions.is_empty()));
+        let lines =
+            names.iter().copied().zip(gains.banks.iter().copied()).chain([(ALL, Some(all))]);
+        let (mut table, mut small, mut verdicts) = (
+            Self { measure: all.figures.find_main().0, ..Self::default() },
+            Vec::new(),
+            Vec::new(),
         );
-        Some(table)
-    }
-
-    fn describe_gains(&self) -> String {
-        let (measure, is_less_better) = self.measure;
-        let list = |(verb, order): (&str, Ordering)| {
-            let is_so = |[own, joint]: [f64; 2]| {
-                // Models that differ by less look alike in the table.
-                let gain = if is_less_better { (own - joint) / own } else { joint - own };
-                (gain * 1000.0).trunc().partial_cmp(&0.0) == Some(order)
+        for (at, (name, gain)) in lines.enumerate() {
+            let Some(gain) = gain else {
+                small.push(name);
+                continue;
             };
-            let banks = Vec::from_iter(
-                self.pairs.iter().filter(|own| is_so(own.1)).map(|own| own.0.as_str()),
+            let cells = list_cells(
+                &gain,
+                others().map(|other| (other.heading, other.precisions.get(at).copied().flatten())),
             );
-            (!banks.is_empty()).then(|| format!("{verb} for {}", banks.join(", ")))
+            table.header =
+                ["bank"].into_iter().chain(cells.iter().map(|(heading, _)| *heading)).collect();
+            table.rows.push(
+                [name.to_owned()]
+                    .into_iter()
+                    .chain(cells.into_iter().map(|(_, cell)| cell))
+                    .collect(),
+            );
+            table.pairs.push((name.to_owned(), gain.figures.find_main().1));
+            verdicts.push((if at < names.len() { name } else { "all together" }, gain.verdict));
+        }
+        // A single party is all.
+        verdicts.truncate(if names.len() == 1 { 1 } else { verdicts.len() });
+        let list = |(words, verdict): (&str, Verdict)| {
+            let names =
+                Vec::from_iter(verdicts.iter().filter(|own| own.1 == verdict).map(|own| own.0));
+            (!names.is_empty()).then(|| format!("{words} for {}", names.join(", ")))
         };
         let parts = [
-            ("better", Ordering::Greater),
-            ("no different", Ordering::Equal),
-            ("worse", Ordering::Less),
+            ("better", Verdict::Better),
+            ("within chance of the model alone", Verdict::WithinChance),
+            ("worse", Verdict::Worse),
         ];
-        let parts = Vec::from_iter(parts.into_iter().filter_map(list));
-        format!("In {measure}, the joint model is {}.", parts.join("; "))
-    }
-
-    /// Says how each bank's rows were chosen.
-    pub(super) fn add_choices(&mut self, choices: &[String]) {
-        let each =
-            self.rows.iter().zip(choices).map(|(row, choice)| format!("{choice} at {}", row[0]));
-        let choice = match choices.first() {
-            None => return,
-            Some(first) if choices.iter().all(|own| own == first) => first.clone(),
-            Some(_) => Vec::from_iter(each).join("; "),
-        };
-        self.sentences.insert(0, format!("These are the rows {choice}."));
-    }
-
-    /// Adds the average precision that each bank gets from another model, if there is one.
-    pub(super) fn add_precisions(
-        &mut self,
-        heading: &'static str,
-        model: &str,
-        precisions: &[Option<f64>],
-    ) {
-        if !precisions.is_empty() {
-            self.header.push(heading);
-            self.sentences.push(format!("{heading} is that of {model}."));
-        }
-        for (row, precision) in self.rows.iter_mut().zip(precisions) {
-            row.push(precision.map_or(NO_FIGURE.to_owned(), |own| format!("{own:.3}")));
-        }
+        table.verdict = format!(
+            "In {}, the joint model is {}.",
+            table.measure.0,
+            Vec::from_iter(parts.into_iter().filter_map(list)).join("; ")
+        );
+        table.notes.extend(describe_choices(names, choices));
+        table.notes.extend((!small.is_empty()).then(|| {
+            format!(
+                "Only the line `{ALL}` counts {}, because a line needs 10 rows of each class.",
+                small.join(", ")
+            )
+        }));
+        table
+            .notes
+            .extend(others().map(|other| format!("{} is that of {}.", other.heading, other.name)));
+        Some(table)
     }
 
     pub(super) fn to_text(&self) -> String {
@@ -172,6 +181,19 @@ impl GainTable {
     }
 }
 
+fn describe_choices(names: &[&str], choices: &[String]) -> Option<String> {
+    let (first, each) = (
+        choices.first()?,
+        names.iter().zip(choices).map(|(name, choice)| format!("{choice} at {name}")),
+    );
+    let choice = if choices.iter().all(|own| own == first) {
+        first.clone()
+    } else {
+        Vec::from_iter(each).join("; ")
+    };
+    Some(format!("These are the rows {choice}."))
+}
+
 #[cfg(test)]
 mod tests {
     use quorate_client::learn::compare::ModelQuality;
@@ -179,28 +201,44 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bank_with_too_few_cases_has_dashes() {
+    fn a_bank_with_too_few_cases_counts_only_in_the_line_of_all() {
         let quality = |auc| ModelQuality {
             average_precision: Some(auc / 2.0),
             recall: None,
             auc,
             log_loss: 0.0,
         };
-        let gain =
-            JointAndOwn { rows: 600, positives: Some(31), joint: quality(0.9), own: quality(0.8) };
-        let table =
-            GainTable::new(&[("small", None), ("large", Some(BankGain::Classes(gain)))]).unwrap();
+        let gain = |rows, joint, verdict| {
+            let figures = GainFigures::Classes(JointAndOwn {
+                rows,
+                positives: Some(31),
+                joint: quality(joint),
+                own: quality(0.8),
+            });
+            Some(Gain { figures, mean_score: 0.05, true_rate: 0.0625, verdict })
+        };
+        let gains = Gains {
+            banks: vec![None, gain(600, 0.9, Verdict::Better)],
+            all: gain(700, 0.7, Verdict::WithinChance),
+        };
+        let table = GainTable::new(&["small", "large"], &gains, &[], &[]).unwrap();
         let lines = [
-            "bank   rows  cases  AP alone  AP joint  AUC alone  AUC joint",
-            "small     -      -         -         -          -          -",
-            "large   600     31     0.400     0.450      0.800      0.900",
+            "bank   rows  cases  AP alone  AP joint  AUC alone  AUC joint  mean score  true rate",
+            "large   600     31     0.400     0.450      0.800      0.900      0.0500     0.0625",
+            "all     700     31     0.400     0.350      0.800      0.700      0.0500     0.0625",
         ];
-        let sentences = [
-            "In average precision, the joint model is better for large.",
-            "With under 100 cases, a difference of 0.05 can be chance.",
-        ];
-        assert_eq!(table.sentences, sentences);
         assert_eq!(table.to_text().lines().skip(1).collect::<Vec<_>>(), lines);
-        assert!(GainTable::new(&[("small", None)]).is_none());
+        assert_eq!(
+            table.verdict,
+            "In average precision, the joint model is better for large; within chance of the model alone for all together."
+        );
+        assert_eq!(
+            table.notes,
+            ["Only the line `all` counts small, because a line needs 10 rows of each class."]
+        );
+        assert!(
+            gains.warn_of_loss().unwrap().contains("0.350 instead of 0.400, which can be chance")
+        );
+        assert_eq!(Gains { all: gains.banks[1], ..gains }.warn_of_loss(), None);
     }
 }

@@ -9,7 +9,6 @@ use quorate_client::api::{JobOutcome, JobStatus};
 use quorate_client::internal::{AccountMatches, Remark, RemarkKind};
 use quorate_client::launcher::fleet::Fleet;
 use quorate_client::launcher::job::{AggregatorClient, Followed};
-use quorate_client::learn::compare::{JointAndOwn, JointAndOwnErrors};
 use quorate_protocols::rejection::Code;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::pace::Pace;
@@ -21,7 +20,6 @@ use serde::de::DeserializeOwned;
 
 use super::banks::{Bank, name_table};
 use super::flags::join_flag;
-use super::gains::BankGain;
 use super::workspace::Workspace;
 use crate::job::create::{TrainingSchemas, create_training};
 use crate::job::outcome_text;
@@ -43,7 +41,6 @@ pub(super) struct LocalJob {
 pub(super) struct BankResult {
     pub(super) model: PathBuf,
     pub(super) warnings: Vec<Remark>,
-    pub(super) gain: Option<BankGain>,
     /// In a vertical job, the bank's people whom all others have, and the rest.
     pub(super) people: Option<[u32; 2]>,
     /// In a payments job, how well the bank's table matches the payments.
@@ -57,8 +54,6 @@ enum BankEvent {
     DataLost { column: String, unknown: usize, missing: usize, detail: String },
     DataNote { detail: String },
     RowsCompared { common: u32, unmatched: u32 },
-    Compared(JointAndOwn),
-    ComparedErrors(JointAndOwnErrors),
     AccountsMatched(AccountMatches),
 }
 
@@ -219,7 +214,7 @@ fn find_error(log: &str) -> Option<String> {
 
 fn read_result(log: &str, model: PathBuf) -> BankResult {
     let warnings = decode_lines(log).collect();
-    let mut result = BankResult { model, warnings, gain: None, people: None, matches: None };
+    let mut result = BankResult { model, warnings, people: None, matches: None };
     for event in decode_lines(log) {
         match event {
             BankEvent::DataLost { column, unknown, missing, detail } => {
@@ -235,8 +230,6 @@ fn read_result(log: &str, model: PathBuf) -> BankResult {
                 result.people = Some([common, unmatched])
             }
             BankEvent::AccountsMatched(matches) => result.matches = Some(matches),
-            BankEvent::Compared(gain) => result.gain = Some(BankGain::Classes(gain)),
-            BankEvent::ComparedErrors(gain) => result.gain = Some(BankGain::Number(gain)),
         }
     }
     result

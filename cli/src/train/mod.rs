@@ -33,8 +33,8 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::banks::{Bank, tell_remarks};
 use self::flags::ForwardedFlags;
-use self::gains::BankGain;
 pub(super) use self::gains::GainTable;
+use self::gains::{Gains, OtherModel};
 use self::job::LocalJob;
 use self::workspace::Workspace;
 use super::dossier::{Dossier, LocalRun, StatedClaims};
@@ -146,14 +146,14 @@ impl TrainArgs {
 #[derive(Default)]
 struct TrainingSummary {
     banks: Vec<Bank>,
-    gains: Vec<Option<BankGain>>,
+    gains: Gains,
     /// The quality on the validation rows of all banks together.
     validation: Option<Evaluation>,
     /// How each bank's validation rows were chosen.
     choices: Vec<String>,
     /// Whether the figures are those of a second training.
     is_trial: bool,
-    /// Beside private trees, each bank's average precision with sealed ones.
+    /// Beside private trees, the average precision of each bank and of all with sealed ones.
     noiseless: Vec<Option<f64>>,
     /// Beside private trees that hide customers, the same with trees that hide single rows.
     by_row: Vec<Option<f64>>,
@@ -163,16 +163,20 @@ struct TrainingSummary {
 
 impl TrainingSummary {
     fn tabulate(&self) -> Option<GainTable> {
-        let names = self.banks.iter().map(|bank| bank.name.as_str());
-        let mut table = GainTable::new(&Vec::from_iter(names.zip(self.gains.iter().copied())))?;
-        table.add_precisions(
-            "AP by row",
-            "an epsilon that covers single rows instead of customers",
-            &self.by_row,
-        );
-        table.add_precisions("AP sealed", "sealed trees, which have no epsilon", &self.noiseless);
-        table.add_choices(&self.choices);
-        Some(table)
+        let names = Vec::from_iter(self.banks.iter().map(|bank| bank.name.as_str()));
+        let others = [
+            OtherModel {
+                heading: "AP by row",
+                name: "an epsilon that covers single rows instead of customers",
+                precisions: &self.by_row,
+            },
+            OtherModel {
+                heading: "AP sealed",
+                name: "sealed trees, which have no epsilon",
+                precisions: &self.noiseless,
+            },
+        ];
+        GainTable::new(&names, &self.gains, &others, &self.choices)
     }
 }
 
@@ -205,9 +209,22 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     };
     drop(workspace);
     let report = (args.identifiers.is_empty() && !args.payments).then(|| args.locate_report());
+    if let Some(warning) = summary.gains.warn_of_loss() {
+        tell(MessageLevel::Warning, warning);
+    } else if summary.gains.all.is_none() && args.training.validation_fraction != Some(0.0) {
+        tell(
+            MessageLevel::Warning,
+            "the model's quality is not measured, because that needs held-out rows of each class; use more rows",
+        );
+    }
     if args.json {
         let bank = |(bank, gain): (&Bank, _)| json!({ "name": bank.name, "table": bank.label, "comparison": gain });
-        let mut banks: Vec<_> = summary.banks.iter().zip(&summary.gains).map(bank).collect();
+        let mut banks: Vec<_> = summary
+            .banks
+            .iter()
+            .zip(summary.gains.banks.iter().chain(std::iter::repeat(&None)))
+            .map(bank)
+            .collect();
         for (bank, choice) in banks.iter_mut().zip(&summary.choices) {
             bank["rows_chosen"] = json!(choice);
         }
@@ -220,7 +237,7 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         let (model, report) =
             (args.out.to_string_lossy(), report.as_deref().map(Path::to_string_lossy));
         let TrainingSummary { validation, is_trial, .. } = &summary;
-        let mut result = json!({ "model": model, "report": report, "banks": banks, "validation": validation, "second_training": is_trial });
+        let mut result = json!({ "model": model, "report": report, "banks": banks, "all_banks": summary.gains.all, "validation": validation, "second_training": is_trial });
         if args.payments {
             result["accounts_matched"] = json!(summary.matches);
         }
@@ -229,14 +246,10 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     }
     let report = report.map(|file| format!(" and {}", file.display())).unwrap_or_default();
     tell(MessageLevel::Saved, format_args!("wrote {}{report}", args.out.display()));
-    match (summary.tabulate(), &summary.validation) {
-        (Some(table), _) => {
-            say!("{}", table.to_text());
-            // Scripts read the standard output as a table.
-            table.sentences.iter().for_each(tell_plain);
-        }
-        (None, Some(validation)) => say!("All banks together, {validation}"),
-        (None, None) => {}
+    if let Some(table) = summary.tabulate() {
+        say!("{}", table.to_text());
+        // Scripts read the standard output as a table.
+        table.notes.iter().chain([&table.verdict]).for_each(tell_plain);
     }
     Ok(())
 }
@@ -298,22 +311,7 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let sample = trial.as_ref().map(Trial::gather_sample);
     let contributions =
         sample.map(|rows| rank_columns(&model, covers.as_ref(), &rows)).unwrap_or_default();
-    let choice = if Trial::validates_by_date(&manifest) {
-        "with the newest dates"
-    } else {
-        "drawn at random"
-    };
-    let of_job = || TrainingSummary {
-        gains: results.iter().map(|result| result.gain).collect(),
-        validation: model.evaluation().cloned(),
-        choices: vec![
-            choice.to_owned();
-            if model.workload.holds_out() { results.len() } else { 0 }
-        ],
-        ..TrainingSummary::default()
-    };
-    let summary =
-        TrainingSummary { banks, ..trial::run(args, trial).await?.unwrap_or_else(of_job) };
+    let summary = TrainingSummary { banks, ..trial::run(args, trial, &model).await? };
 
     dossier.add_local_run(LocalRun {
         caveat: NO_PROTECTION,

@@ -4,17 +4,17 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{PaymentRules, PaymentsModel, compare_scores, score_held_out};
+use quorate_client::internal::{PaymentRules, PaymentsModel, pair_scores, score_held_out};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::read_text;
 use quorate_protocols::pv4fad::PaymentsParams;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
-use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
+use quorate_service::commands::messages::tell_plain;
 
 use super::banks::{Bank, list_banks, tell_remarks};
-use super::gains::BankGain;
+use super::gains::Gains;
 use super::job::LocalJob;
 use super::workspace::Workspace;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary, warn, write};
@@ -105,7 +105,7 @@ pub(super) async fn train(
     write(&args.out, model.to_json().to_string().as_bytes())?;
 
     parties.truncate(1);
-    let mut gain = None;
+    let mut gains = Gains::default();
     if share > 0.0 {
         tell_plain(format_args!(
             "training again in the clear, without the newest {:.0} % of the payments, to compare it with the network alone",
@@ -116,22 +116,10 @@ pub(super) async fn train(
         else {
             bail!("the aggregator has created another kind of job");
         };
-        let lines = compute(move || score_held_out(file, &books, (&spec, &params), share));
-        gain = compare_scores(&report_while(lines).await??);
-        match gain {
-            None => tell(
-                MessageLevel::Note,
-                "a comparison needs 10 of the newest payments with each label",
-            ),
-            Some(gain) if !gain.gains() => tell(
-                MessageLevel::Warning,
-                "the joint model does no better than the network alone, whose score is the column `alone`; train on more \
-                 payments, or raise --epsilon",
-            ),
-            Some(_) => {}
-        }
+        let lines = move || score_held_out(file, &books, (&spec, &params), share);
+        let judged = compute(move || lines().map(|lines| Gains::judge(vec![pair_scores(&lines)])));
+        gains = report_while(judged).await??;
     }
-    let gains = vec![gain.map(BankGain::Classes)];
     Ok(TrainingSummary {
         banks: parties,
         gains,

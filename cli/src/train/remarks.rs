@@ -1,9 +1,42 @@
 //! Shortens the warnings and notes of several banks, which can be hundreds, to what a person reads.
 
-use quorate_client::internal::Remark;
+use std::sync::{Mutex, PoisonError};
+
+use quorate_client::internal::{Remark, RemarkKind};
 
 /// The most remarks of one kind that are all printed.
 const MOST_ALIKE: usize = 3;
+
+/// The remarks that the command has seen, each with its table.
+static KNOWN: Mutex<Vec<(String, Remark)>> = Mutex::new(Vec::new());
+
+/// Returns whether a party's remark only repeats what an `earlier` step has found.
+fn repeats(remark: &Remark, earlier: &Remark) -> bool {
+    use RemarkKind::{
+        ExcessLevels, IdentifyingLevels, MissingValues, RareLevels, UnfitLevels, UnknownValues,
+    };
+    let has_same_cause = matches!(
+        (earlier.kind, remark.kind),
+        (MissingValues, MissingValues)
+            | (RareLevels | ExcessLevels | UnfitLevels | IdentifyingLevels, UnknownValues)
+    );
+    remark.text == earlier.text || has_same_cause && remark.column == earlier.column
+}
+
+/// Returns the `remarks` about a table that no earlier step has made, also of the table that it is a part of.
+pub(super) fn keep_news(table: &str, mut remarks: Vec<Remark>) -> Vec<Remark> {
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_known = |remark: &Remark| {
+        known.iter().any(|(whole, earlier)| is_part_of(table, whole) && repeats(remark, earlier))
+    };
+    remarks.retain(|remark| !is_known(remark));
+    known.extend(remarks.iter().map(|remark| (table.to_owned(), remark.clone())));
+    remarks
+}
+
+fn is_part_of(table: &str, whole: &str) -> bool {
+    table == whole || table.strip_suffix(whole).is_some_and(|rest| rest.ends_with(" of "))
+}
 
 /// Adds the table's name to each remark about it. One that all tables have appears once, without a
 /// name.

@@ -2,7 +2,8 @@
 
 use anyhow::Context as _;
 use clap::{Args as _, FromArgMatches as _};
-use quorate_client::internal::{Remark, Trial, TrialBank, TrialGain, read_table};
+use quorate_client::internal::{Remark, Trial, TrialBank, read_table};
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
@@ -12,20 +13,11 @@ use quorate_protocols::job::Manifest;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, name_table, tell_remarks};
-use super::gains::BankGain;
+use super::gains::Gains;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary};
 
 /// Rows of the rarer class below which even a model without noise is mostly chance.
 const FEW_CASES: usize = 50;
-
-/// Returns whether a second training gives figures that the job does not.
-fn is_needed(Trial { job, banks }: &Trial) -> bool {
-    let is_better = !Trial::validates_by_date(job) && banks.iter().any(|bank| bank.is_ordered);
-    match job.workload.holds_out() {
-        true => is_better || job.workload.has_private_trees(),
-        false => job.workload.held_out_fault().is_none() && job.noise_of_parties().is_none(),
-    }
-}
 
 /// Reads the banks' tables, and says what will run. A table that cannot be read gives `None`, and its party names the fault.
 pub(super) async fn prepare(
@@ -60,7 +52,7 @@ pub(super) async fn prepare(
     let model = trial.describe_model();
     let with = cases.map_or(String::new(), |cases| format!(" with {cases} cases"));
     let then =
-        if is_needed(&trial) { ", and then again without some rows, to compare" } else { "" };
+        if trial.is_needed() { ", and then again without some rows, to compare" } else { "" };
     tell_plain(format_args!(
         "plan: {} banks train {model} on {rows} rows{with}{then}",
         banks.len()
@@ -109,26 +101,37 @@ fn skip<T>(error: &anyhow::Error) -> Option<T> {
     None
 }
 
-/// Returns the figures of the second training, if there is one.
+/// Returns the figures of a second training, or of the `model` itself if its own validation rows serve as well.
 pub(super) async fn run(
     args: &TrainArgs,
     trial: Option<Trial>,
-) -> anyhow::Result<Option<TrainingSummary>> {
-    let Some(trial) = trial.filter(is_needed) else { return Ok(None) };
+    model: &ModelDocument,
+) -> anyhow::Result<TrainingSummary> {
+    let (validation, state) = (model.evaluation().cloned(), model.state.clone());
+    let of_job = TrainingSummary { validation: validation.clone(), ..TrainingSummary::default() };
+    let Some(trial) = trial else { return Ok(of_job) };
     let (trees, depth) = (args.training.rounds, args.training.depth);
     let measure = move || {
-        tell_plain("training again without the validation rows, and each bank alone");
-        let (gains, validation) = trial.compare()?;
-        let choose = |gain: TrialGain| {
-            gain.classes.map(BankGain::Classes).or(gain.errors.map(BankGain::Number))
-        };
-        let gains = Vec::from_iter(gains.into_iter().map(choose));
-        if gains.iter().any(Option::is_none) {
-            tell(
-                MessageLevel::Note,
-                "a bank needs 10 held-out rows of each class for a comparison",
+        if !trial.is_needed() {
+            let choice = if Trial::validates_by_date(&trial.job) {
+                "with the newest dates"
+            } else {
+                "drawn at random"
+            };
+            let (gains, choices) = (
+                Gains::judge(trial.compare_trained(&state)?),
+                vec![choice.to_owned(); trial.banks.len()],
             );
+            return Ok(TrainingSummary {
+                gains,
+                validation,
+                choices,
+                ..TrainingSummary::default()
+            });
         }
+        tell_plain("training again without the validation rows, and each bank alone");
+        let (scores, validation) = trial.compare()?;
+        let gains = Gains::judge(scores);
         if trial.is_sampled() {
             tell(
                 MessageLevel::Note,
@@ -152,5 +155,5 @@ pub(super) async fn run(
         }
         anyhow::Ok(summary)
     };
-    Ok(compute(measure).await?.map_or_else(|error| skip(&error), Some))
+    Ok(compute(measure).await?.unwrap_or_else(|error| skip(&error).unwrap_or(of_job)))
 }

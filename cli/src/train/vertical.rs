@@ -1,14 +1,18 @@
 //! Implements `quorate train --identifier`, for tables with different columns of the same people.
 
 use anyhow::{bail, ensure};
-use quorate_client::internal::{JoinedModel, RemarkKind, hide_people, read_stored_part};
+use quorate_client::internal::{
+    JoinedModel, KeyRule, Remark, RemarkKind, hide_people, read_stored_ending, read_stored_part,
+};
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{SchemaDocument, read_text};
 use quorate_client::table::{Table, TableOrigin};
+use quorate_client::vertical::identify::IdentifierRule;
+use quorate_client::vertical::rows::warn_of_repeats;
 use quorate_service::commands::messages::{MessageLevel, tell};
 
 use super::banks::{Bank, copy_rows, list_banks, list_holders, name_table, tell_remarks};
-use super::gains::BankGain;
+use super::gains::Gains;
 use super::job::LocalJob;
 use super::workspace::Workspace;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary, warn, write};
@@ -35,6 +39,12 @@ fn infer_schemas(args: &TrainArgs, banks: &[Bank], target: &str) -> anyhow::Resu
     }
     let (mut texts, mut remarks) = (Vec::new(), Vec::new());
     for (at, (bank, header)) in banks.iter().zip(&headers).enumerate() {
+        if let Some(Err(error)) =
+            args.identifiers.iter().map(|name| header.position(name)).find(Result::is_err)
+        {
+            let remedy = "If it has another name there, rename the column, or give each table a --schema file with a line `rename`";
+            return Err(name_table(bank, &format!("{error}. {remedy}")));
+        }
         let flags = args.columns.narrow(|name| header.position(name).is_ok(), at == holder);
         let target = Some(target).filter(|_| at == holder);
         let InferredSchema { schema, warnings, omissions, .. } =
@@ -83,7 +93,8 @@ pub(super) async fn train(
     let holder = prepared[0].2.file.adapted();
     for (mut bank, text, schema) in prepared {
         bank.schema = Some(workspace.write(&format!("{}.toml", bank.name), &text)?);
-        let table = read_party_table(&bank.data, options.clone(), &schema, true);
+        let table =
+            read_party_table(&bank.data, (options.clone(), KeyRule::Current), &schema, true);
         tables.push(table.map_err(|error| name_table(&bank, &format!("{error:#}")))?);
         banks.push(bank);
         texts.push(text);
@@ -91,6 +102,15 @@ pub(super) async fn train(
     let Some(target) = &holder.target else {
         bail!("no schema file has a target; infer one with --target")
     };
+    for (bank, table) in banks.iter().zip(&tables).skip(1) {
+        let repeats = warn_of_repeats(table, &holder.identifiers);
+        if let Some((_, why)) = repeats.filter(|(count, _)| 2 * count > table.rows()) {
+            return Err(name_table(bank, &why));
+        }
+    }
+    // Its party gets only a copy of some rows.
+    let merged = IdentifierRule::of_columns(&holder.identifiers).warn_of_merged(&tables[0]);
+    tell_remarks(&banks, [merged.into_iter().map(Remark::warning).collect(), Vec::new()]);
     let [seen, hidden] = hide_people(&tables[0], &holder.identifiers, target, share)?;
     let own_names = SchemaDocument::parse(&texts[0], "")?.file.identifiers;
     let whole = Table::read_with(&banks[0].data, &options.keeping(&own_names))?;
@@ -124,19 +144,17 @@ pub(super) async fn train(
     for bank in &banks {
         parts.push(read_stored_part(&job.locate_store(bank), &job.followed.id()).await?);
     }
+    let ending = read_stored_ending(&job.locate_store(&banks[0]), &job.followed.id()).await?;
     drop(job);
 
     let finish = move || {
-        let model = JoinedModel::new(parts, texts, &tables, &seen)?;
-        model.compare(&tables, &hidden).map(|gain| (model.to_json(), gain))
+        let model = JoinedModel::new((parts, ending), texts, &tables[0], &seen)?;
+        model
+            .pair_scores(&tables, [&seen, &hidden])
+            .map(|scores| (model.to_json(), Gains::judge(vec![scores])))
     };
-    let (model, gain) = compute(finish).await??;
+    let (model, gains) = compute(finish).await??;
     write(&args.out, model.to_string().as_bytes())?;
-    if gain.is_none() && share > 0.0 {
-        let text = "a comparison needs two classes, and 10 hidden common rows of each";
-        tell(MessageLevel::Note, text);
-    }
     banks.truncate(1);
-    let gains = vec![gain.map(BankGain::Classes)];
     Ok(TrainingSummary { banks, gains, ..TrainingSummary::default() })
 }

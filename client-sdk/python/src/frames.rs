@@ -9,6 +9,7 @@ use arrow_schema::{DataType, Fields};
 use pyo3::buffer::PyBuffer;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
+use quorate_client::internal::{MergedKeys, identify};
 use quorate_client::learn::LearnError;
 use quorate_client::table::{Cell, LevelIndex, OwnColumns, ReadOptions, Stamp, TableOrigin};
 use quorate_models::internal::wrap_batches;
@@ -192,4 +193,23 @@ impl Frame {
         }
         Some(classes)
     }
+}
+
+/// Returns what all spellings of each key have in common, and warns if the column spells one in several ways.
+#[pyfunction]
+#[pyo3(signature = (column, cells))]
+pub(crate) fn identify_keys(
+    py: Python<'_>,
+    column: &str,
+    cells: Vec<Option<String>>,
+) -> PyResult<Vec<Option<String>>> {
+    let spell = |cell: &Option<String>| {
+        Some(identify(cell.as_deref()?).to_string()).filter(|key| !key.is_empty())
+    };
+    let keys = Vec::from_iter(cells.iter().map(spell));
+    let merged = MergedKeys::find(
+        keys.iter().zip(&cells).filter_map(|(key, cell)| key.as_ref().zip(cell.as_ref())),
+    );
+    warn(py, merged.warn(column, "Their rows count as one key's").into_iter().collect())?;
+    Ok(keys)
 }

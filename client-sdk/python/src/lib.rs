@@ -35,7 +35,7 @@ mod _core {
     #[pymodule_export]
     use super::errors::{BudgetSpent, Error, JobEnded, Refused, Repeated, Unreachable, WorseModel};
     #[pymodule_export]
-    use super::frames::Frame;
+    use super::frames::{Frame, identify_keys};
     #[pymodule_export]
     use super::own_rows::{check_rows, exposed_rows};
     #[pymodule_export]

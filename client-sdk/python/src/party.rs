@@ -308,7 +308,7 @@ async fn take_part(
         JobEnd::Linear(LinearEnd { finished, document, scores }, ..) => {
             let model: Value = serde_json::from_str(&document)?;
             party.erase_rows(job.into(), &finished.outcome).await?;
-            json!({ "model": model, "scores": scores })
+            json!({ "model": model, "scores": scores.joint, "linear": scores.linear, "alone": scores.alone })
         }
         JobEnd::Forest(end) => {
             party.erase_rows(job.into(), &end.outcome).await?;

@@ -89,7 +89,7 @@ impl Scorer {
         let mut scored = py
             .detach(|| ScoredTable::read(&self.model, input))
             .map_err(|error| misused(py, error))?;
-        warn(py, std::mem::take(&mut scored.warnings))?;
+        warn(py, std::mem::take(&mut scored.check.warnings))?;
         Ok(scored)
     }
 }

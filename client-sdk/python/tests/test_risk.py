@@ -2,6 +2,8 @@
 
 import importlib.util
 import os
+from dataclasses import replace
+from decimal import Decimal
 from pathlib import Path
 
 import numpy as np
@@ -95,6 +97,20 @@ def test_keys_and_times_mean_the_same_in_every_library(q, tmp_path):
     found = quorate.look_up_risk([table], tmp_path / "later.csv", **own)
     np.testing.assert_equal((found / 100).round(), [3, np.nan])
     assert 0.3 < table.cells[table.cells < 100].std() < 3
+
+
+def test_a_key_is_the_same_whatever_its_type_and_a_stored_table_keeps_its_matching(q):
+    def rows(keys, day):
+        return {"terminal": keys, "time": np.full(len(keys), day, "datetime64[s]"), "fraud": [1] * len(keys)}
+
+    keys = [4711, Decimal("4711.0000000000"), b"4711"]
+    counts = count(q, "2026-w10", [rows([key] * 50, "2026-03-03") for key in keys])
+    later = rows(["004711", "4711.0", "４７１１", "4712"], "2026-03-17")
+    with pytest.warns(UserWarning, match="several spellings, such as .004711. and .4711.0."):
+        found = quorate.look_up_risk([counts], later, time="time")
+    assert (found / 150).round().tolist() == [1, 1, 1, 0]
+    found = quorate.look_up_risk([replace(counts, matching=1)], later, time="time")
+    assert (found / 150).round().tolist() == [1, 1, 0, 0]
 
 
 def test_a_strict_party_charges_the_period_and_counts_only_what_its_owner_names(q, tmp_path):

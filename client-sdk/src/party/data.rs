@@ -11,12 +11,13 @@ use crate::payments::bank::AccountBook;
 use crate::table::{OwnColumns, ReadOptions, Reading, TableOrigin, VectorFile};
 use crate::table_memory::{ChangedRows, TableMemory};
 use crate::trainer::{CsvTrainer, LocalTraining as _, OTHERWISE, expect_header, refuse_lost};
-use crate::vertical::block::losses;
 use crate::vertical::identify::lost_zeros;
 use crate::vertical::rows::OwnRows;
 use anyhow::Context as _;
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::{PaymentFile, PaymentsSource, Remark, RemarkKind, is_mostly_lost};
+use quorate_models::internal::{
+    InputCheck, KeyRule, PaymentFile, PaymentsSource, Remark, RemarkKind, is_mostly_lost,
+};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
@@ -264,6 +265,7 @@ impl DataSource {
                 let banks = spec.banks.iter().filter(|bank| Some(*bank) != spec.find_key_holder());
                 let banks = Vec::from_iter(banks.cloned());
                 let (mut file, notes) = payments.read_file(&banks, !spec.only_scores())?;
+                file.check_rows().limit_unusable_rows(self.most_lost)?;
                 file.limit_scores(self.score);
                 return Ok((JobInput::Payments(file), notes_of(&notes).collect()));
             }
@@ -279,7 +281,8 @@ impl DataSource {
                 (PartyData::Payments(PaymentsPart::Bank(book)), notes_of(&notes).collect())
             }
             Workload::Vertical(spec) => {
-                let (table, units) = self.read_vertical(spec, name)?;
+                let (mut table, units) = self.read_vertical(spec, name)?;
+                table.match_keys(choose_key_rule(manifest));
                 let mut notes = self.notes_of_columns(&table, spec, name)?;
                 notes.extend(notes_of(&units));
                 (PartyData::Columns(Box::new(spec.clone()), table), notes)
@@ -337,16 +340,21 @@ impl DataSource {
         name: &Name,
     ) -> anyhow::Result<Vec<TableFinding>> {
         let rows = OwnRows::new(table, spec, name)?;
-        let losses = match spec.block(name) {
-            Some(block) => losses(table, block).unwrap_or_default(),
-            None => Vec::new(),
-        };
-        refuse_lost(&losses, self.most_lost)?;
+        let columns = spec.block(name).map_or(&[][..], |block| &block.columns);
+        let check = InputCheck::of_columns(table, columns).unwrap_or_default();
+        refuse_lost(&check.losses, self.most_lost)?;
+        check.limit_unusable_rows(self.most_lost)?;
         let zeros = spec.identifiers.iter().filter_map(|column| lost_zeros(table, column));
         let notes = table.notes().iter().cloned().chain(rows.notes).chain(zeros);
         let notes: Vec<String> = notes.chain(doubt_labels(table, spec, name)).collect();
-        Ok(notes_of(&notes).chain(notes_of_losses(None, &losses)).collect())
+        let doubts = check.doubts.into_iter().map(TableFinding::Remark);
+        Ok(notes_of(&notes).chain(notes_of_losses(None, &check.losses)).chain(doubts).collect())
     }
+}
+
+/// Returns the rule by which the identifiers of a vertical job match.
+pub(super) const fn choose_key_rule(job: &Manifest) -> KeyRule {
+    if job.has_second_vertical_edition() { KeyRule::Current } else { KeyRule::Earlier }
 }
 
 /// Returns the names of the columns that a vertical job reads from the table of the party `name`.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate_models::internal::RowBlocks;
+use quorate_models::internal::{RowBlocks, RowScores};
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 
@@ -13,7 +13,7 @@ use super::own_checks::{
 };
 use super::payments::kept::ForestEnd;
 use super::payments::run_forest;
-use super::vertical::find_linear_part;
+use super::vertical::ending::score_rows;
 use super::{
     Compiled, Finished, Party, PartyData, PartyError, PartyEvent, PaymentsFinished, PaymentsPart,
     VerticalFinished, VerticalTreesFinished,
@@ -52,8 +52,8 @@ pub struct LinearEnd {
     pub finished: VerticalFinished,
     /// The party's model file, in JSON.
     pub document: String,
-    /// At the label holder, the values of the table's rows without a label.
-    pub scores: Vec<(usize, Vec<f64>)>,
+    /// At the label holder, the results of the table's rows without a label.
+    pub scores: RowScores,
 }
 
 /// Warns the label holder of its rows without a label that have got no score.
@@ -62,7 +62,7 @@ fn count_unscored(party: &Party, spec: &VerticalSpec, table: &Table, scored: usi
     let new = labelled.iter().filter(|has_label| !**has_label).count();
     if spec.holder == *party.name() && new > scored {
         let detail = format!(
-            "{} of {new} rows without a label have no score, because another party lacks their \
+            "{} of {new} rows without a label have no joint score, because another party lacks their \
              identifier or repeats it, or a cell is unreadable",
             new - scored
         );
@@ -82,16 +82,12 @@ async fn end_linear(
         check_trained(&finished)?;
     }
     let manifest = party.manifest(job.into()).await?;
-    let part = find_linear_part(&party.inner, &manifest, table, &finished).await?;
-    let sums = finished.scores.iter().filter_map(|(place, sum)| {
-        Some((*finished.rows.get(*place as usize)? as usize, sum.as_slice()))
-    });
-    let scores = part.score_people(table, spec, &Vec::from_iter(sums));
-    let scores = scores.map_err(|error| PartyError::Training(error.into()))?;
+    let (document, scores) =
+        Box::pin(score_rows(&party.inner, &manifest, table, &finished)).await?;
     if finished.outcome == Outcome::Done {
-        count_unscored(party, spec, table, scores.len());
+        count_unscored(party, spec, table, scores.joint.len());
     }
-    Ok(LinearEnd { finished, document: part.document, scores })
+    Ok(LinearEnd { finished, document, scores })
 }
 
 impl JobEnd {

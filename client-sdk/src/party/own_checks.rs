@@ -1,4 +1,7 @@
 //! What a party checks of its own table before and after a job.
+//!
+//! A party with a schema file stays away if over 80 % of its rows have the declared positive class; the others see only that it
+//! is absent. With two classes, it also stops if rows with unknown labels outnumber those of the rarer class.
 
 use quorate_crypto::merkle::Hash;
 use quorate_models::internal::LabelCheck;

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::bail;
 use quorate_models::internal::RowSelection;
+use quorate_models::internal::identify;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::Serialize;
@@ -83,9 +84,12 @@ impl CustomerSelector {
         let table = read_copy(store, (data_set, copy), &ReadOptions::default()).await?;
         let Ok(column) = table.position(&self.column) else { return Ok(None) };
         // A copy stores plain numbers without their spelling.
-        let number = self.value.parse::<f64>().ok();
+        let (number, key) = (self.value.parse::<f64>().ok(), identify(&self.value));
         let is_match = |row: &usize| match table.cell(*row, column) {
-            Cell::Text(text) => text.trim().eq_ignore_ascii_case(&self.value),
+            Cell::Text(text) => {
+                text.trim().eq_ignore_ascii_case(&self.value)
+                    || !key.is_empty() && identify(text) == key
+            }
             Cell::Number(own) => number.is_some_and(|number| number.total_cmp(&own).is_eq()),
             Cell::Empty => false,
         };

@@ -2,6 +2,10 @@
 //!
 //! The count follows from the [history](super::history) of the data set, which forgets a job once
 //! every authority confirms that it has opened nothing.
+//!
+//! A sealed job, also with `--from`, counts once for every 3,200 leaves that it may add for each output. Shallow trees count at
+//! least once for every 1,000 levels, including their roots. Without a decision, a party only warns beyond the limit of a
+//! month.
 
 use std::collections::BTreeSet;
 

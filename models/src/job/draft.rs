@@ -83,6 +83,7 @@ macro_rules! define_draft {
             pub scaling: Option<BTreeMap<String, ColumnScaling>>,
             pub monotone: Option<BTreeMap<String, i8>>,
             pub validation_date: Option<String>,
+            pub vertical_edition: Option<u8>,
             pub sum: Option<SumSpec>,
             $(
                 $(pub $key: Option<draft_table!($key, $table)>,)?
@@ -238,10 +239,10 @@ impl JobDraft {
             let keys: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
             return Err(reject(format!("a job must have exactly one of [{}]", keys.join("], ["))));
         };
-        let proves_bound;
-        (self.scheme, proves_bound) = split_scheme(self.scheme);
+        let (proves_bound, is_second_vertical);
+        (self.scheme, proves_bound, is_second_vertical) = split_scheme(self.scheme);
         let general = with_general_keys!(self => GeneralKeys {});
-        Ok(Job { general, workload, proves_bound, way_to_seal: None })
+        Ok(Job { general, workload, proves_bound, is_second_vertical, way_to_seal: None })
     }
 }
 

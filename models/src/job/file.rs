@@ -97,6 +97,12 @@ pub struct NewerKeys {
     /// before this key reject such a job. Limits: only with `[boost]` or `[tune.boost]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validation_date: Option<String>,
+    /// Edition of a vertical job. With 2, the parties align their rows only by oblivious transfer, identifiers
+    /// follow the [current rule](data.md#who-is-the-same), and a linear model with one output ends in the label
+    /// holder's last model. Parties and services from before this key reject such a job. Default: 1 in a job
+    /// file, 2 with flags and with schemas in Python. Limits: 1 or 2; only with `[vertical]`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vertical_edition: Option<u8>,
     /// The workload, if [`JobSpec`] has no field for its table.
     #[serde(skip)]
     pub workload: Option<Workload>,
@@ -134,6 +140,7 @@ impl From<JobDraft> for JobFile {
             scaling: draft.scaling,
             monotone: draft.monotone,
             validation_date: draft.validation_date,
+            vertical_edition: draft.vertical_edition,
             workload,
             omitted: omitted.unwrap_or_default(),
         };
@@ -154,6 +161,7 @@ impl From<JobFile> for JobDraft {
             scaling: newer.scaling,
             monotone: newer.monotone,
             validation_date: newer.validation_date,
+            vertical_edition: newer.vertical_edition,
             workload: newer.workload,
             ..spec.into()
         };
@@ -386,9 +394,9 @@ impl JobSpec {
     /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) if the scheme is not `pad`.
     /// [`JobSpec::into_manifest`] checks the other requirements.
     pub fn with_proved_bound(self) -> Result<Self, Rejection> {
-        let (scheme, _) = split_scheme(self.scheme);
+        let (scheme, ..) = split_scheme(self.scheme);
         check_scheme_proves(&scheme)?;
-        Ok(Self { scheme: join_scheme(scheme, true), ..self })
+        Ok(Self { scheme: join_scheme(scheme, true, false), ..self })
     }
 }
 

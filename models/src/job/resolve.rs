@@ -48,6 +48,7 @@ impl JobDraft {
             SealingChoice { is_current, sealed: self.sealed, latest: services.sealed_edition };
         let (trees, scaling) = (self.trees_mut().cloned(), self.scaling.take());
         let (prove_bound, match_names) = (self.prove_bound, self.match_names);
+        let vertical_edition = self.vertical_edition;
 
         let mut job = self.into_job()?;
         sealing.apply(&mut job, trees)?;
@@ -62,6 +63,17 @@ impl JobDraft {
         }
         if match_names == Some(true) {
             job.match_names()?;
+        }
+        job.is_second_vertical |= vertical_edition == Some(2);
+        if vertical_edition.is_some_and(|edition| !(1..=2).contains(&edition)) {
+            return Err(reject("vertical_edition must be 1 or 2"));
+        }
+        let is_vertical =
+            matches!(job.workload, Workload::Vertical(_)) && job.general.scheme == "pad";
+        if job.is_second_vertical && !is_vertical {
+            return Err(reject(
+                "vertical_edition requires [vertical] and the scheme pad; remove it",
+            ));
         }
         Ok(job)
     }

@@ -29,6 +29,8 @@ pub struct Job {
     pub(crate) general: GeneralKeys,
     pub(crate) workload: Workload,
     pub(crate) proves_bound: bool,
+    /// Whether it has `vertical_edition = 2`.
+    pub is_second_vertical: bool,
     /// What the author must change to get sealed or private trees, if the job has exact ones.
     pub(crate) way_to_seal: Option<String>,
 }
@@ -83,7 +85,7 @@ impl Job {
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
         self.check_values()?;
-        let Self { general: keys, workload, proves_bound, .. } = self;
+        let Self { general: keys, workload, proves_bound, is_second_vertical, .. } = self;
         let quorum = match keys.quorum {
             0 if workload.is_of_all() || keys.robust.is_some_and(|robust| robust.groups > 1) => {
                 keys.max_parties
@@ -136,7 +138,11 @@ impl Job {
             None => Privacy::None,
         };
         let mut manifest = Manifest {
-            version: MANIFEST_VERSION,
+            version: if is_second_vertical {
+                Manifest::SECOND_VERTICAL_EDITION
+            } else {
+                MANIFEST_VERSION
+            },
             tenant,
             title: keys.title,
             salt,

@@ -1,5 +1,9 @@
 //! Implements the choice between private, sealed and exact trees, by the keys `format`, `sealed`
 //! and `privacy`.
+//!
+//! Beyond the job's keys, sealing needs services that support it (`sealed_trees` in `GET /v1/aggregator`), and `max_parties` ×
+//! `max_rows` × the largest weight ≤ 2^32. `sealed = false` acts like `--exact`. With `[privacy]`, a file that names `splits`
+//! or `edition` does not get private trees by default.
 
 use quorate_crypto::schemes;
 use quorate_protocols::internal::{LAST_EDITION, SEALED_EDITION};

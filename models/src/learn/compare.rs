@@ -10,12 +10,14 @@ use serde::{Deserialize, Serialize};
 
 use super::LearnError;
 use super::blocks::MOST_SCORED;
+use super::choice::gain::{GainFigures, PairedScores};
 use super::data::{Dataset, real_value};
 use super::held_out::{Bins, Evaluation};
 use super::learner::{HeldOutParts, learner};
 use super::metrics::{Metrics, average_precision, weigh_log_loss};
 use super::model_file::leanings;
 use super::plaintext_reference::alone;
+use super::roles::ONE_ROW;
 use super::words::figure;
 
 /// Fewer held-out rows, or of two classes fewer of one, tell nothing.
@@ -76,34 +78,52 @@ pub fn compare(
     data: &Dataset,
     party: &str,
 ) -> Result<Option<JointAndOwn>, LearnError> {
-    let Some(learner) = learner(workload) else { return Ok(None) };
-    let parts = learner.apart(state, &data.counted(), party)?;
-    parts.map_or(Ok(None), |parts| compare_classes(workload, code, state, &parts))
+    let is_fit = workload.real_target().is_none();
+    Ok(
+        match is_fit
+            .then(|| measure_held_out((workload, code), state, data, party))
+            .transpose()?
+            .flatten()
+        {
+            Some(GainFigures::Classes(figures)) => Some(figures),
+            _ => None,
+        },
+    )
 }
 
-/// Implements [`compare`] for any two parts of a party's rows.
-pub(super) fn compare_classes(
+/// Returns the figures of both models on the rows that a job has held out, if there are enough.
+fn measure_held_out(
+    (workload, code): (&Workload, &FixedPoint),
+    state: &ModelState,
+    data: &Dataset,
+    party: &str,
+) -> Result<Option<GainFigures>, LearnError> {
+    let Some(learner) = learner(workload) else { return Ok(None) };
+    let parts = learner.apart(state, &data.counted(), party)?;
+    let Some(parts) = parts.filter(|parts| parts.seen.rows >= LEAST_ROWS) else { return Ok(None) };
+    let scores = pair_scores(workload, code, state, &parts)?;
+    Ok(scores.list_figures().filter(|_| scores.has_enough()))
+}
+
+/// Trains a party's own model on the rows that it has seen, and scores the others with both models.
+pub(super) fn pair_scores(
     workload: &Workload,
     code: &FixedPoint,
     state: &ModelState,
-    parts: &HeldOutParts,
-) -> Result<Option<JointAndOwn>, LearnError> {
-    let HeldOutParts { seen, held_out, own } = parts;
-    let (labels, schema) = (&held_out.labels, workload.schema().ok_or(LearnError::State)?);
-    let positives = labels.iter().filter(|label| **label == 1).count();
-    let is_binary = schema.classes.len() == 2;
-    let rarer = if is_binary { positives.min(labels.len() - positives) } else { labels.len() };
-    if workload.real_target().is_some() || rarer < LEAST_ROWS || seen.rows < LEAST_ROWS {
-        return Ok(None);
-    }
-    let standing = |workload: &Workload, state: &ModelState| {
-        let chances = leanings(workload, code, state, held_out)?;
-        Ok::<_, LearnError>(ModelQuality::measure(&chances, (held_out, schema)))
+    HeldOutParts { seen, held_out, own }: &HeldOutParts,
+) -> Result<PairedScores, LearnError> {
+    let schema = workload.schema().ok_or(LearnError::State)?;
+    let scores = [
+        leanings(own, code, &alone(own, code, seen)?, held_out)?,
+        leanings(workload, code, state, held_out)?,
+    ];
+    let weights = schema.find_weight().map(|_| held_out.list_weights(schema).collect());
+    let (real, labels) = (workload.real_target(), held_out.labels.iter());
+    let truth = |label: &u32| {
+        real.map_or(f64::from(*label), |real| real.offset + real.scale() * real_value(*label))
     };
-    let joint = standing(workload, state)?;
-    let own = standing(own, &alone(own, code, seen)?)?;
-    let positives = is_binary.then_some(positives);
-    Ok(Some(JointAndOwn { rows: labels.len(), positives, joint, own }))
+    let classes = if real.is_some() { 0 } else { schema.classes.len() };
+    Ok(PairedScores::new(classes, labels.map(truth).collect(), weights, scores))
 }
 
 /// The errors of a joint model of a number, and of a party's own, on the party's validation rows.
@@ -129,31 +149,17 @@ pub fn compare_errors(
     data: &Dataset,
     party: &str,
 ) -> Result<Option<JointAndOwnErrors>, LearnError> {
-    let Some(learner) = learner(workload) else { return Ok(None) };
-    let parts = learner.apart(state, &data.counted(), party)?;
-    parts.map_or(Ok(None), |parts| compare_numbers(workload, code, state, &parts))
-}
-
-/// Implements [`compare_errors`] for any two parts of a party's rows.
-pub(super) fn compare_numbers(
-    workload: &Workload,
-    code: &FixedPoint,
-    state: &ModelState,
-    parts: &HeldOutParts,
-) -> Result<Option<JointAndOwnErrors>, LearnError> {
-    let HeldOutParts { seen, held_out, own } = parts;
-    let (Some(target), Some(schema), LEAST_ROWS..) =
-        (workload.real_target(), workload.schema(), seen.rows.min(held_out.rows))
-    else {
-        return Ok(None);
-    };
-    let measure = |workload: &Workload, state: &ModelState| {
-        let scores = leanings(workload, code, state, held_out)?;
-        Ok::<_, LearnError>(measure_rmse(&scores, (held_out, schema), target))
-    };
-    let (joint_rmse, own_rmse) =
-        (measure(workload, state)?, measure(own, &alone(own, code, seen)?)?);
-    Ok(Some(JointAndOwnErrors { rows: held_out.rows, joint_rmse, own_rmse }))
+    let is_fit = workload.real_target().is_some();
+    Ok(
+        match is_fit
+            .then(|| measure_held_out((workload, code), state, data, party))
+            .transpose()?
+            .flatten()
+        {
+            Some(GainFigures::Number(errors)) => Some(errors),
+            _ => None,
+        },
+    )
 }
 
 /// Returns the root of the weighted mean squared error of these `scores`.
@@ -211,16 +217,27 @@ pub fn doubt_joint_labels(
 }
 
 impl ModelQuality {
-    /// Returns the figures of rows with these `chances`. With weights and more than two classes, the AUC is unweighted.
+    /// Returns the figures of rows with these `chances`.
     pub(super) fn measure(chances: &[Vec<f64>], (rows, schema): (&Dataset, &Schema)) -> Self {
-        let labels: Vec<usize> = rows.labels.iter().map(|label| *label as usize).collect();
-        let plain = Self::of(chances, &labels, schema.classes.len() == 2);
-        if schema.find_weight().is_none() {
-            return plain;
-        }
-        let log_loss = weigh_log_loss(chances, &labels, rows.list_weights(schema));
+        let weights = schema.find_weight().map(|_| Vec::from_iter(rows.list_weights(schema)));
+        Self::weigh(chances, &rows.labels, weights.as_ref(), schema.classes.len() == 2)
+    }
+
+    /// As [`ModelQuality::measure`]. With `weights` and more than two classes, the AUC is unweighted.
+    pub(super) fn weigh(
+        chances: &[Vec<f64>],
+        labels: &[u32],
+        weights: Option<&Vec<f64>>,
+        is_binary: bool,
+    ) -> Self {
+        let classes = Vec::from_iter(labels.iter().map(|label| *label as usize));
+        let plain = Self::of(chances, &classes, is_binary);
+        let Some(weights) = weights else { return plain };
+        let log_loss = weigh_log_loss(chances, &classes, weights.iter().copied());
+        #[expect(clippy::cast_possible_truncation, reason = "weights are bounded")]
+        let units = weights.iter().map(|weight| (weight * ONE_ROW as f64) as i64);
         let Evaluation { average_precision, recall, auc, .. } =
-            Bins::wide(FINE_BINS).evaluate(chances, rows.weigh_labels(schema));
+            Bins::wide(FINE_BINS).evaluate(chances, labels.iter().copied().zip(units));
         Self { average_precision, recall, auc: auc.unwrap_or(plain.auc), log_loss }
     }
 
@@ -251,7 +268,9 @@ pub(super) fn make_own_training(
     state: &ModelState,
 ) -> Result<Workload, LearnError> {
     let Workload::Boost(spec) = workload else {
-        return Ok(Workload::Train(workload.train().ok_or(LearnError::State)?.clone()));
+        return Ok(workload
+            .train()
+            .map_or_else(|| workload.clone(), |spec| Workload::Train(spec.clone())));
     };
     // As many trees as the joint model has, which may have ended early.
     let grown = super::boost::trees(state)?.chosen(spec).len() / spec.outputs();

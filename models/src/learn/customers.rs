@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use super::fit::key;
+use crate::table::keys::{KeyRule, MergedKeys, identify};
 use crate::table::{Table, shown};
 
 /// What a row adds to a round.
@@ -21,41 +22,46 @@ pub(super) struct RowScore {
 const MOST_PLACES: usize = 256;
 
 /// The rows of a table by customer.
-pub(super) struct Customers {
+pub(crate) struct Customers {
     /// The rows of each customer, in the order of the table.
     rows: Vec<Vec<usize>>,
     /// A hash of each customer's name.
     draws: Vec<u64>,
     /// Rows that name no customer. Each is one by itself.
     pub(super) unnamed: usize,
+    /// The customers with several spellings.
+    pub(super) merged: MergedKeys<usize>,
 }
 
 impl Customers {
-    /// Groups the rows by their texts in a column.
-    pub(super) fn read(table: &Table, position: usize) -> Self {
-        let apart = table.decode_apart(position);
+    /// Groups the rows by their keys in a column.
+    pub(crate) fn read(table: &Table, position: usize) -> Self {
+        let (apart, rule) = (table.decode_apart(position), table.options().key_rule);
         let (table, position) = apart.as_ref().map_or((table, position), |own| (own, 0));
-        let mut known = HashMap::new();
-        let mut all = Self { rows: Vec::new(), draws: Vec::new(), unnamed: 0 };
-        for row in 0..table.rows() {
-            let (cell, next) = (table.cell(row, position), all.rows.len());
+        let (mut known, mut rows, mut draws, mut unnamed) =
+            (HashMap::new(), Vec::<Vec<usize>>::new(), Vec::new(), 0);
+        let merged = MergedKeys::find((0..table.rows()).map(|row| {
+            let (cell, next) = (table.cell(row, position), rows.len());
             let text = shown(cell);
-            let number = match cell.is_missing() {
-                true => next,
-                false => *known.entry(text.trim().to_owned()).or_insert(next),
+            let name = match rule {
+                KeyRule::Earlier => text.trim().to_owned(),
+                KeyRule::Current => identify(&text).to_string(),
             };
+            let draw = key(&[name.as_bytes()]);
+            let number = if cell.is_missing() { next } else { *known.entry(name).or_insert(next) };
             if number == next {
-                all.unnamed += usize::from(cell.is_missing());
-                all.rows.push(Vec::new());
-                all.draws.push(key(&[text.trim().as_bytes()]));
+                unnamed += usize::from(cell.is_missing());
+                rows.push(Vec::new());
+                draws.push(draw);
             }
-            all.rows[number].push(row);
-        }
-        all
+            rows[number].push(row);
+            (number, text)
+        }));
+        Self { rows, draws, unnamed, merged }
     }
 
     /// Returns for each of so many rows a random number that only the rows of its customer share.
-    pub(super) fn number_rows(&self, rows: usize) -> Vec<u64> {
+    pub(crate) fn number_rows(&self, rows: usize) -> Vec<u64> {
         let mut numbers = vec![0; rows];
         for (own, customer) in self.rows.iter().zip(0u64..) {
             let number = key(&[&customer.to_le_bytes()]);

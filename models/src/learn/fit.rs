@@ -132,8 +132,8 @@ impl FittedBlocks {
             remarks.extend((taken < counted).then(|| Remark::warning(too_many(taken, counted))));
         }
         if workload.has_private_trees() {
-            let unnamed = group_by_customer(&mut read.rows, table)?;
-            let doubts = unnamed.into_iter().chain(doubt_class_weights(&read.roles, schema));
+            let doubts = group_by_customer(&mut read.rows, table)?;
+            let doubts = doubts.into_iter().chain(doubt_class_weights(&read.roles, schema));
             remarks.extend(doubts.map(Remark::warning));
         }
         let date_fault = settle_dates(&mut read, workload)?;
@@ -149,18 +149,20 @@ impl FittedBlocks {
     }
 }
 
-/// Notes the customers of the rows, if the owner names them. Returns a warning if some rows have none.
-fn group_by_customer(rows: &mut RowBlocks, table: &Table) -> Result<Option<String>, LearnError> {
-    let Some(name) = table.options().customer() else { return Ok(None) };
+/// Notes the customers of the rows, if the owner names them. Returns what the owner should know of them.
+fn group_by_customer(rows: &mut RowBlocks, table: &Table) -> Result<Vec<String>, LearnError> {
+    let Some(name) = table.options().customer() else { return Ok(Vec::new()) };
     if table.shards().is_some() {
         let why = "private trees cannot hide whole customers on Spark; pass `frame.toArrow()`";
         return Err(LearnError::Data(why.to_owned()));
     }
-    let unnamed = rows.customers.insert(Customers::read(table, table.position(name)?)).unnamed;
+    let Customers { unnamed, merged, .. } =
+        rows.customers.insert(Customers::read(table, table.position(name)?));
     table.check_decoding()?;
-    Ok((unnamed > 0).then(|| {
+    let unnamed = (*unnamed > 0).then(|| {
         format!("{unnamed} rows have no {name}, so epsilon covers each of them only by itself")
-    }))
+    });
+    Ok(unnamed.into_iter().chain(merged.warn(name, "Their rows count as one customer's")).collect())
 }
 
 /// Checks that the rounds of a job are sums over rows.

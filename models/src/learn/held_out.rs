@@ -1,5 +1,8 @@
 //! How good the models of a job are: the rows that every party holds out of its training, their counts,
 //! and what the sum of all parties' counts tells.
+//!
+//! A row's values decide whether it is held out, so the split needs many distinct rows. With a validation date, equal dates
+//! stay together. The reported recall is that of flagging as many rows as are positive.
 
 use std::fmt;
 

@@ -1,4 +1,8 @@
 //! The schema that suits a table.
+//!
+//! A range centres on 0, unless the values lie far from 0. `typical` is left out if the values are too few or too scattered to
+//! have a firm median. A target of frequent whole numbers is read as classes, with a warning from 11 classes on;
+//! `--categorical TARGET` keeps them. `--numeric` overrides both a name like `merchant_id` and a frame's type `category`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -17,8 +21,8 @@ use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, into_texts,
 };
 use crate::table::{
-    Cell, CellValue, ColumnNumbers, DeclaredType, SECONDS_SUFFIX, Table, TimePart, canonical,
-    folded, is_missing, name_key, natural_order, one_line, shorten_number,
+    Cell, CellValue, ColumnNumbers, DeclaredType, LevelIndex, SECONDS_SUFFIX, Table, TimePart,
+    canonical, folded, is_missing, name_key, natural_order, one_line, shorten_number,
 };
 
 /// Columns that are never features: the entity key and the cross-validation fold.
@@ -300,7 +304,7 @@ fn features_within(
             (position, None) => drop(ignored.insert(position)),
         }
     }
-    let search = RangeSearch { table, range, kept: listed(kept)?, most_levels };
+    let search = RangeSearch { table, target, range, kept: listed(kept)?, most_levels };
     let (mut columns, mut left_out, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for (position, name) in table.header().iter().enumerate() {
         let omit = |(cause, why): Omission| OmittedColumn { column: name.clone(), cause, why };
@@ -561,6 +565,7 @@ impl Spellings {
 
 struct RangeSearch<'a> {
     table: &'a Table,
+    target: Option<usize>,
     range: RangeRequest,
     /// Columns that identify nobody, whatever they look like.
     kept: BTreeSet<usize>,
@@ -707,11 +712,14 @@ impl RangeSearch<'_> {
         let describe = |kind, dropped: &[(String, usize)], why: &str| {
             let (values, affected) =
                 (dropped.len(), dropped.iter().map(|(_, rows)| rows).sum::<usize>());
-            let what = format!(
-                "{values} of its {distinct} values, in {affected} of {rows} rows, are left out and \
-                 count as \"other\", because {why}"
-            );
-            (values > 0).then(|| Remark::of_column(kind, name, &what))
+            (values > 0).then(|| {
+                let cases = self.describe_cases(position, dropped).unwrap_or_default();
+                let what = format!(
+                    "{values} of its {distinct} values, in {affected} of {rows} rows, are left out and \
+                     count as \"other\", because {why}{cases}"
+                );
+                Remark::of_column(kind, name, &what)
+            })
         };
         let rare: Vec<_> = levels.extract_if(.., |(_, rows)| *rows < least).collect();
         if levels.is_empty() {
@@ -753,6 +761,22 @@ impl RangeSearch<'_> {
         levels.sort_by(|a, b| natural_order(a, b));
         notes.extend(self.describe_unexported_spelling(position, &levels));
         Ok(ColumnKind::Category { levels })
+    }
+
+    /// Says how many rows of the rarer of two classes have one of the `dropped` levels.
+    fn describe_cases(&self, position: usize, dropped: &[(String, usize)]) -> Option<String> {
+        let (table, target) = (self.table, self.target?);
+        let classes = Spellings::of(table, target, 0..table.rows()).0;
+        let (class, cases) =
+            classes.iter().min_by_key(|(_, rows)| *rows).filter(|_| classes.len() == 2)?;
+        let rarer = LevelIndex::new(std::slice::from_ref(class));
+        let levels = LevelIndex::new(&Vec::from_iter(dropped.iter().map(|(text, _)| text.clone())));
+        let is_lost = |row: &usize| {
+            rarer.find(table.cell(*row, target)).is_some()
+                && levels.find(table.cell(*row, position)).is_some()
+        };
+        let lost = (0..table.rows()).filter(is_lost).count();
+        Some(format!(". They hold {lost} of the {cases} rows of the rarer class {class:?}"))
     }
 
     /// Returns a note if the table writes a level in a way that exported models do not accept.

@@ -15,7 +15,7 @@ pub(crate) mod choice;
 pub mod compare;
 pub mod continued;
 pub mod counts;
-mod customers;
+pub(crate) mod customers;
 pub mod data;
 mod error_table;
 pub mod evaluate;

@@ -2,6 +2,9 @@
 //!
 //! Models, figures and alerts take the last of two classes as the positive one. [`choose_positive`] decides which class comes
 //! last, for every path from a table to a job. A finished model keeps its order.
+//!
+//! The key `positive` decides first. Next comes the only class whose name is a word for a case, without a negation, or `1`
+//! beside `0` or `-1`. Otherwise an inferred schema takes the rarer class, and a job file the last one.
 
 use std::fmt;
 

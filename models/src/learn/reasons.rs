@@ -63,15 +63,21 @@ impl Reasons {
 
     /// Returns what each column, with all its levels, adds to a row's score.
     fn sum_columns(&self, row: usize) -> Vec<(&str, f64)> {
-        let mut columns: Vec<(&str, f64)> = Vec::new();
-        let moved = self.rows.get(row).into_iter().flatten();
-        for (name, value) in self.features.iter().zip(moved) {
-            let column = name.split_once('=').map_or(name.as_str(), |(column, _)| column);
-            match columns.iter_mut().find(|(own, _)| *own == column) {
+        let (mut columns, mut category): (Vec<(&str, f64)>, _) = (Vec::new(), None);
+        let moved = self.rows.get(row).map_or(&[][..], Vec::as_slice);
+        // Names and levels may hold `=`, but the last level of each column is known.
+        for (name, value) in self.features.iter().zip(moved).rev() {
+            let has_level = |column: &&str| {
+                name.strip_prefix(*column).is_some_and(|rest| rest.starts_with('='))
+            };
+            category = name.strip_suffix("=(other)").or(category.filter(has_level));
+            let column = category.unwrap_or(name);
+            match columns.last_mut().filter(|(own, _)| *own == column) {
                 Some((_, sum)) => *sum += value,
                 None => columns.push((column, *value)),
             }
         }
+        columns.reverse();
         columns
     }
 
@@ -133,10 +139,19 @@ mod tests {
     }
 
     #[test]
+    fn a_reason_keeps_the_whole_name_of_its_column() {
+        let features = ["x>=200", "x>=50", "a=b=c=d", "a=b=(other)", "a=1", "a=(other)"]
+            .map(str::to_owned)
+            .into();
+        let reasons = Reasons { features, rows: vec![vec![4.0, 3.0, 1.5, 0.5, 0.75, 0.25, 9.0]] };
+        assert_eq!(reasons.text(0, 9), "x>=200 +4.00; x>=50 +3.00; a=b +2.00; a +1.00");
+    }
+
+    #[test]
     fn a_reason_shows_the_value_in_its_own_row() {
         let table = Table::parse(b"amount,entry\n7,chip\n516.9,\n").unwrap();
-        let features = ["amount", "entry=chip"].map(str::to_owned).into();
-        let reasons = Reasons { features, rows: vec![vec![1.5, -0.25, 0.0]] };
+        let features = ["amount", "entry=chip", "entry=(other)"].map(str::to_owned).into();
+        let reasons = Reasons { features, rows: vec![vec![1.5, -0.25, 0.0, 0.0]] };
         assert_eq!(reasons.text(0, 2), "amount +1.50; entry -0.25");
         let text = reasons.describe_with_values(0, 2, &table, 1);
         assert_eq!(text, "amount +1.50 (value 516.9); entry -0.25 (no value)");

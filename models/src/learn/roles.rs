@@ -1,6 +1,13 @@
 //! Implements the columns with a [role](ColumnRole) at a party: the weights of rows, and the dates that choose validation rows.
 //!
 //! A [`Dataset`] holds these values among its numbers, unscaled, and NaN for one that is missing or cannot be read.
+//!
+//! A row of weight 20 counts like 20 rows in training, validation, tuning, evaluations and thresholds, but not in binning.
+//! Sealed trees instead scale such rows down and correct the odds, and private trees only shift their scores by the weights of
+//! the two classes. Scoring needs no weights, and an evaluation of a table without weights counts each row once.
+//!
+//! A job's weight or date column could single out a row. In an exact job, or if it requires sealing, a party therefore accepts
+//! such a column only if its own schema file declares it.
 
 use std::borrow::Cow;
 

@@ -1,5 +1,13 @@
 //! Sets a job's limit on the rows of one table (`max_rows`), and reports whether the limit has left rows out of a result.
 //!
+//! A limit below 1,000 counts as 1,000, so that no job can target a few rows. A sample's size is rounded down to a power of
+//! two, because the limits 5,000 and 4,999 would otherwise give samples that differ by one row. With noise per row, a party
+//! never samples, because a new row could displace another; it caps each total at what `max_rows` rows could produce.
+//!
+//! All parties together may have 2^32 rows in sealed trees, 2^43 in exact trees, and 2^37 in statistics and regressions. If
+//! parties × `max_rows` reaches 2^25, statistics and regressions trade precision for range: sums of products lose their lowest
+//! 12 bits, and `max_rows` rises to at least 2^24.
+//!
 //! # Security
 //! The report follows from the manifest and from the total row count, which every reader of the result sees anyway. No party
 //! reports that its table was cut, because jobs with different limits would then reveal the size of that table.

@@ -1,4 +1,8 @@
 //! From which score on a row is an alert: chosen by precision, by number or by share of the rows.
+//!
+//! A precision picks one of the model file's thresholds, which are at least 10 validation rows apart, and comes with the range
+//! to expect on new rows. Sealed trees count validation rows in 32 score bins and with noise, which widens that range. An alert
+//! always gets the positive class, even if the other one is more likely. An expected loss uses the absolute amount.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,7 @@
 //! Tuning in one message: how good each setting is on a party's rows, and what the sum of all parties tells.
+//!
+//! For each setting, the result also bounds the worst party's loss, without naming that party. The bound is `null` if that loss
+//! exceeds twice the loss of guessing; usually that party has too few rows of one class.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;

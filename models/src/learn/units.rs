@@ -7,7 +7,7 @@ use super::boost::Ensemble;
 use super::data::Dataset;
 use super::data::UnusableValues;
 use super::model_file::ModelFile;
-use crate::remark::{Remark, RemarkKind, into_texts};
+use crate::remark::{Remark, RemarkKind};
 use crate::schema_file::agreement::FEW_LEVELS;
 
 /// The share of a column's values that may be clipped or unknown to the schema before its owner is asked about other
@@ -22,18 +22,18 @@ const LEAST_REACH: f64 = 0.01;
 /// How far the share of negative values may exceed that of negative bins.
 const MOST_RISE: f64 = 0.5;
 
-/// Returns a sentence for each such column.
-pub(crate) fn doubt_units(schema: &Schema, data: &Dataset) -> Vec<String> {
+/// Returns the largest magnitude in each numeric column.
+pub(crate) fn find_reaches(data: &Dataset) -> Vec<f64> {
     let mut reaches = vec![0f64; data.numeric.len() / data.rows.max(1)];
     for row in data.numeric.chunks_exact(reaches.len().max(1)) {
         // A missing number is none.
         reaches.iter_mut().zip(row).for_each(|(most, u)| *most = most.max(u.abs()));
     }
-    into_texts(doubt_reaches(schema, reaches, data.count()))
+    reaches
 }
 
-/// The same for `rows` rows, given the largest magnitude in each numeric column.
-pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> Vec<Remark> {
+/// Returns a remark for each such column of `rows` rows, given its `reaches`.
+pub(crate) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> Vec<Remark> {
     let parts = schema.columns.iter().flat_map(|column| {
         column.kind.parts().map(move |part| (&column.name, part)).collect::<Vec<_>>()
     });
@@ -54,8 +54,8 @@ pub(super) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> 
     small.map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, what)).collect()
 }
 
-/// Returns a sentence for each column that is far more often negative than the bins of boosted trees suggest.
-pub(crate) fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<String> {
+/// Returns each column that is far more often negative than the bins of boosted trees suggest, with a sentence.
+pub(crate) fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<(UnusableValues, String)> {
     let (Workload::Boost(spec), Some(boost)) = (&model.workload, model.state.boost()) else {
         return Vec::new();
     };
@@ -71,11 +71,13 @@ pub(crate) fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<String> {
         let is_odd =
             data.rows >= LEAST_ROWS && negative as f64 / data.rows as f64 > usual + MOST_RISE;
         (offset == 0.0 && is_odd).then(|| {
-            format!(
+            let loss = UnusableValues { column: name.clone(), rows: data.rows, clipped: negative, ..UnusableValues::default() };
+            let warning = format!(
                 "column {name}: {negative} of {} values are negative, unlike those of the training. If your file uses the \
                  opposite sign, declare it in your schema file (`units`)",
                 data.rows
-            )
+            );
+            (loss, warning)
         })
     };
     numbers.zip(trees.list_low_shares()).enumerate().filter_map(doubt).collect()
@@ -114,7 +116,7 @@ mod tests {
             let text = format!("amount,share,late\n{}", (0..rows).map(line).collect::<String>());
             let table = Table::parse(text.as_bytes()).unwrap();
             let data = Dataset::new(&table, &schema, &(0..rows).collect::<Vec<_>>()).unwrap();
-            doubt_units(&schema, &data)
+            crate::remark::into_texts(doubt_reaches(&schema, find_reaches(&data), data.count()))
         };
         assert!(doubts(1.0, 200).is_empty() && doubts(0.05, 200).is_empty());
         assert!(doubts(0.001, 200)[0].starts_with("column amount:"));

@@ -1,5 +1,5 @@
-//! Implements the two settings that a released request carries in other keys: the proof of a bound
-//! in `scheme`, and a newer workload in `next`. Aggregators from before either reject it.
+//! Implements the settings that a released request carries in other keys: the proof of a bound and the
+//! edition of a vertical job in `scheme`, and a newer workload in `next`. Earlier aggregators reject them.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -10,20 +10,29 @@ use quorate_protocols::workload::Workload;
 /// The value of `scheme` that stands for `pad` with `prove_bound`.
 const BOUNDED_SCHEME: &str = "pad-bounded";
 
+/// The value of `scheme` that stands for `pad` with `vertical_edition = 2`.
+const SECOND_VERTICAL_SCHEME: &str = "pad-vertical-2";
+
 /// The workload tables that a released request has a key for.
 const RELEASED_TABLES: [&str; 12] = [
     "sum", "train", "tree", "bayes", "vertical", "payments", "average", "stats", "boost", "tune",
     "evaluate", "audit",
 ];
 
-/// Returns the real scheme of a request, and whether the parties prove their bound.
-pub(crate) fn split_scheme(scheme: String) -> (String, bool) {
-    if scheme == BOUNDED_SCHEME { ("pad".to_owned(), true) } else { (scheme, false) }
+/// Returns the real scheme of a request, whether the parties prove their bound, and whether the job is a vertical one of
+/// the second edition.
+pub(crate) fn split_scheme(scheme: String) -> (String, bool, bool) {
+    let (proves_bound, is_second) = (scheme == BOUNDED_SCHEME, scheme == SECOND_VERTICAL_SCHEME);
+    (if proves_bound || is_second { "pad".to_owned() } else { scheme }, proves_bound, is_second)
 }
 
 /// Reverses [`split_scheme`].
-pub(crate) fn join_scheme(scheme: String, proves_bound: bool) -> String {
-    if proves_bound { BOUNDED_SCHEME.to_owned() } else { scheme }
+pub(crate) fn join_scheme(scheme: String, proves_bound: bool, is_second: bool) -> String {
+    match (proves_bound, is_second) {
+        (true, _) => BOUNDED_SCHEME.to_owned(),
+        (_, true) => SECOND_VERTICAL_SCHEME.to_owned(),
+        _ => scheme,
+    }
 }
 
 /// Returns whether a released request lacks the key of this workload table.

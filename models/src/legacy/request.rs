@@ -42,8 +42,8 @@ pub(crate) fn take_spec(draft: &mut JobDraft) -> JobSpec {
 /// Returns the request for a job. An aggregator resolves it to the same job.
 #[must_use]
 pub fn to_request(job: Job) -> JobSpec {
-    let Job { mut general, workload, proves_bound, .. } = job;
-    general.scheme = join_scheme(general.scheme, proves_bound);
+    let Job { mut general, workload, proves_bound, is_second_vertical, .. } = job;
+    general.scheme = join_scheme(general.scheme, proves_bound, is_second_vertical);
     with_general_keys!(general => JobSpec { ..JobSpec::bare("", 0).with_table(workload) })
 }
 
@@ -54,8 +54,14 @@ pub(crate) fn resolve_client_keys(
     services: Services,
 ) -> Result<(JobSpec, Option<String>), Rejection> {
     let has_next = draft.next.is_some();
-    let draft =
-        JobDraft { positive: None, prove_bound: None, scaling: None, match_names: None, ..draft };
+    let draft = JobDraft {
+        positive: None,
+        prove_bound: None,
+        scaling: None,
+        match_names: None,
+        vertical_edition: None,
+        ..draft
+    };
     let job = draft.resolve(services)?;
     let (warning, has_table) = (job.warn_of_exact_trees(), job.workload.table_key().is_some());
     let mut request = to_request(job);

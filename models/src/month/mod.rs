@@ -2,6 +2,31 @@
 //!
 //! One stopped bank holds up all others, so what is only unusual warns. The tests of this module
 //! measure how often honest months stop, and how often broken ones pass.
+//!
+//! Each month of a window is compared with the accepted ones. A first export is compared with the schema file, and its months
+//! with each other. A finding warns, needs review (exit status 3), or shows a wrong export (exit status 1):
+//!
+//! | check | warns | needs review | wrong |
+//! |---|---|---|---|
+//! | lines and cells | a skipped line; an unreadable value | a line that cannot be read | |
+//! | dates | a name such as `2026-6`; a week without rows; holidays | no row after the 25th | another month's rows |
+//! | rows, against the nearest month | factor 1.4 | factor 3 | |
+//! | an accepted month, now | a shorter window | has lost a fifth of its rows or a quarter of its cases | |
+//! | repeated rows | | over 1 % of the rows or 10 % of the cases; each row twice | |
+//! | under a third of the usual cases on the newest days | unlikely | very unlikely | |
+//! | share of cases | factor 3 | reversed; without dates, under a quarter | none where 50 are usual; many unknown labels |
+//! | AUC of the model in use and of small own trees | | both near 0.5, far below earlier months | |
+//! | AUC of the model in use alone | | near 0.5, while the own trees hardly err | |
+//! | negative labels among high scores | | at 8 times the expected odds, and 30 too many | |
+//! | share of negative numbers, against other months or `min = 0` | 10 points | 30 points | |
+//! | empty labels | | up by 10 points | all |
+//! | median of a numeric column, beyond chance | factor 1.5 | factor 5; only one value | |
+//! | values outside the schema | up by 10 points | up by 30 points | |
+//! | missing values | up by 10 points | empty in the first export | up by 30 points; empty |
+//!
+//! `--max-unusable-share COLUMN=SHARE` replaces the last two checks of a column, or that of empty labels. A finding about
+//! lines, cells, repeated rows, late or denied labels or the last day is not repeated until it exceeds the accepted one by
+//! half. An export that ends after the 20th only warns in December, or if the bank is closed on other days too.
 
 pub(crate) mod columns;
 #[cfg(test)]

@@ -10,8 +10,9 @@ use unicode_normalization::UnicodeNormalization as _;
 use zeroize::Zeroizing;
 
 use super::record::AccountRow;
-use super::rules::{PaymentRules, strip_fraction};
+use super::rules::PaymentRules;
 use crate::table::code_key;
+use crate::table::keys::undo_float;
 use crate::vertical::identify::{CaseRule, Characters, ColumnRule};
 
 /// The least flag that is hard: suspended, and closed.
@@ -108,7 +109,7 @@ impl AccountBook {
             return AccountFinding::Unknown;
         };
         // A bank may have both 012 and 12, which only their zeros tell apart.
-        let spell = |number: &str| code_key(strip_fraction(number).unwrap_or(number));
+        let spell = |number: &str| code_key(&undo_float(number).unwrap_or(number.into()));
         let is_exact = |row: &Holding| spell(&row.number) == spell(number);
         let has_exact =
             rows.len() > 1 && self.rules == PaymentRules::Current && rows.iter().any(is_exact);

@@ -6,9 +6,10 @@ use serde::Serialize;
 
 use super::exchange::{Rates, StatedAmounts};
 use super::record::Payment;
-use super::rules::strip_fraction;
-use crate::learn::compare::{JointAndOwn, LEAST_ROWS, ModelQuality};
-use crate::table::spreadsheet_text;
+use crate::input_check::InputCheck;
+use crate::learn::choice::gain::PairedScores;
+use crate::table::keys::undo_float;
+use crate::table::{code_key, spreadsheet_text};
 
 /// A row that does not train.
 #[derive(Clone)]
@@ -123,6 +124,17 @@ impl PaymentFile {
         all.filter_map(|(place, new)| Some((place, new.payment.as_ref().ok()?)))
     }
 
+    /// Returns the check of the rows that are to be scored, without a model.
+    #[must_use]
+    pub fn check_rows(&self) -> InputCheck {
+        let asked = || self.new.iter().filter(|new| new.purpose != Purpose::History);
+        let (mut faults, mut check) =
+            (asked().filter_map(|new| new.payment.as_ref().err()), InputCheck::default());
+        let first = faults.next().cloned();
+        check.count_unusable(1 + faults.count(), asked().count(), first);
+        check
+    }
+
     /// Returns a hash of all payments and their positions, by which a resumed job knows its file.
     #[must_use]
     pub fn digest(&self) -> Hash {
@@ -168,7 +180,7 @@ impl PaymentFile {
 
 /// Returns an account's number as the reader of 0.7.0 gave it, which dropped the point of `123.0`.
 pub(super) fn spell_as_before(number: &str) -> String {
-    if strip_fraction(number).is_some() { number.replace(['.'], "") } else { number.to_owned() }
+    if undo_float(number).is_some() { code_key(number) } else { number.to_owned() }
 }
 
 /// The result for a row that does not train.
@@ -218,20 +230,9 @@ pub fn count_unscored(lines: &[PaymentScore]) -> Option<String> {
     ))
 }
 
-/// Compares both scores of the `lines` that have a label, if there are enough of each label.
+/// Returns both scores of the `lines` that have a label.
 #[must_use]
-pub fn compare_scores(lines: &[PaymentScore]) -> Option<JointAndOwn> {
-    let known = lines.iter().filter_map(|line| Some((line.label?, [line.score?, line.alone?])));
-    let (labels, scores): (Vec<usize>, Vec<[f64; 2]>) =
-        known.map(|(label, scores)| (usize::from(label), scores)).unzip();
-    let (rows, cases) = (labels.len(), labels.iter().sum::<usize>());
-    if cases.min(rows - cases) < LEAST_ROWS {
-        return None;
-    }
-    let [joint, own] = [0, 1].map(|model| {
-        let chances =
-            Vec::from_iter(scores.iter().map(|both| vec![1.0 - both[model], both[model]]));
-        ModelQuality::of(&chances, &labels, true)
-    });
-    Some(JointAndOwn { rows, positives: Some(cases), joint, own })
+pub fn pair_scores(lines: &[PaymentScore]) -> PairedScores {
+    let known = lines.iter().filter_map(|line| Some((line.label?, [line.alone?, line.score?])));
+    PairedScores::of_two_classes(known)
 }

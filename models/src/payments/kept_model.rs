@@ -20,7 +20,9 @@ use super::model::stack;
 use super::random_forest::RandomForest;
 use super::record::Payment;
 use super::rules::PaymentRules;
+use crate::input_check::InputCheck;
 use crate::learn::LearnError;
+use crate::learn::data::UnusableValues;
 use crate::packed_model::{pack_model, read_packed_model};
 
 /// The key `kind` of the file.
@@ -177,7 +179,7 @@ impl PaymentsModel {
 
     /// Returns what the network should know before it trusts the scores of a `file`.
     #[must_use]
-    pub fn list_warnings(&self, file: &PaymentFile) -> Vec<String> {
+    pub fn check_input(&self, file: &PaymentFile) -> InputCheck {
         let stated = || {
             file.stated
                 .iter()
@@ -189,13 +191,16 @@ impl PaymentsModel {
             if self.rules == PaymentRules::Earlier { &Rates::learn(stated()) } else { &self.rates };
         let mut warnings = Vec::from_iter(rates.warn_of_unknown(stated()));
         let (new, (usual, deviation)) = (self.convert(file), self.history.find_usual_amount());
-        let doubt = |column: &str, amount: fn(&Payment) -> f64| {
+        let mut check = file.check_rows();
+        let mut doubt = |column: &str, amount: fn(&Payment) -> f64| {
             let mut logs = Vec::from_iter(new.iter().map(|(_, payment)| amount(payment) - usual));
             logs.sort_by(f64::total_cmp);
             let median = *logs.get(logs.len() / 2)?;
             let chance = 5.0 * deviation / libm::sqrt(logs.len() as f64);
             let way = if median > 0.0 { "higher" } else { "lower" };
             (median.abs() > libm::log(OTHER_UNIT).max(chance)).then(|| {
+                let rows = logs.len();
+                check.losses.push(UnusableValues { column: column.to_owned(), rows, clipped: rows, ..UnusableValues::default() });
                 format!(
                     "{column} is typically {:.0} times {way} than in the training, so the scores may be wrong; give \
                      another unit in a schema file, such as units.{column} = 0.01 for cents",
@@ -212,7 +217,7 @@ impl PaymentsModel {
                  it, or rename it in a schema file".to_owned(),
             );
         }
-        warnings
+        InputCheck { warnings, ..check }
     }
 
     /// Returns whether a payment is no newer than the training's.

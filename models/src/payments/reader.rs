@@ -11,9 +11,9 @@ use super::file::{NewPayment, PaymentFile, Purpose, Stated};
 use super::model::TRAINING_DAYS;
 use super::money::{Amount, Currency};
 use super::record::{ACCOUNT_COLUMNS, AccountRow, HISTORY_COLUMN, NETWORK_COLUMNS, Payment};
-use super::rules::strip_fraction;
 use super::{PaymentsError, bank_name};
 use crate::learn::LearnError;
+use crate::table::keys::{MergedKeys, identify_account, undo_float};
 use crate::table::{
     Cell, ColumnNumbers, Dates, LevelIndex, OwnColumns, ReadOptions, Reading, Stamp, Table,
     TableOrigin, code_key, name_key, number,
@@ -83,6 +83,12 @@ impl PaymentsSource<'_> {
         if let Some(note) = notes.last_mut().filter(|_| rows.len() < all) {
             note.push_str(". Until then such an account is unknown, which is only a soft flag");
         }
+        let merged =
+            MergedKeys::find(rows.iter().map(|row| (identify_account(&row.account), &row.account)));
+        notes.extend(merged.warn(
+            "account",
+            "A payment that spells it as one of them gets that row's flag, and any other the worst",
+        ));
         Ok((rows, notes))
     }
 
@@ -302,7 +308,7 @@ impl NamedColumns {
             let what = "is an account whose last digits a spreadsheet has dropped; export the column as text";
             return Err(self.wrong(row, column, what));
         }
-        let key = strip_fraction(text).map_or_else(|| code_key(text), |_| text.trim().to_owned());
+        let key = undo_float(text).map_or_else(|| code_key(text), |_| text.trim().to_owned());
         if key.is_empty() || key.len() > MAX_ACCOUNT_BYTES {
             return Err(self.wrong(row, column, "is not an account of 1 to 128 bytes; correct it"));
         }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::table::code_key;
+use crate::table::keys::identify_account;
 
 /// The rules of a training, which also bind all that it scores.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,21 +18,11 @@ impl PaymentRules {
     /// Returns what all spellings of an account's number have in common.
     #[must_use]
     pub fn identify_account(self, number: &str) -> String {
-        if self == Self::Earlier {
-            return code_key(number);
+        match self {
+            Self::Earlier => code_key(number),
+            Self::Current => identify_account(number),
         }
-        let key = code_key(strip_fraction(number).unwrap_or(number));
-        let is_number = key.bytes().all(|byte| byte.is_ascii_digit());
-        let zeros = key.len() - key.trim_start_matches('0').len();
-        if is_number { key[zeros.min(key.len().saturating_sub(1))..].to_owned() } else { key }
     }
-}
-
-/// Returns the digits of a whole number that was saved as a float, such as `123.0`.
-pub(super) fn strip_fraction(number: &str) -> Option<&str> {
-    let (whole, fraction) = number.trim().split_once(['.', ','])?;
-    let is_whole = !whole.is_empty() && whole.bytes().all(|byte| byte.is_ascii_digit());
-    (is_whole && matches!(fraction, "0" | "00")).then_some(whole)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::account_rows::list_accounts;
 use super::bank::AccountBook;
 use super::civil::DAY_SECONDS;
-use super::file::{PaymentFile, PaymentScore, compare_scores};
+use super::file::{PaymentFile, PaymentScore, pair_scores};
 use super::generate::{FIRST_DAY, PaymentsSpec, SyntheticPayments};
 use super::kept_model::PaymentsModel;
 use super::money::{Amount, Currency};
@@ -17,6 +17,7 @@ use super::reader::PaymentsSource;
 use super::record::{ACCOUNT_COLUMNS, AccountRow, NETWORK_COLUMNS, Payment};
 use super::rules::PaymentRules;
 use super::training::{ForestSeeds, PaymentsTraining, plan_in_clear};
+use crate::learn::choice::gain::GainFigures;
 use crate::table::{OwnColumns, ReadOptions};
 
 struct World {
@@ -258,7 +259,7 @@ fn only_amounts_in_another_unit_give_a_warning() {
     let warn = |rows: usize, factor: u64| {
         let mut payments = world.payments[..rows].to_vec();
         payments.iter_mut().for_each(|payment| payment.settled.cents *= factor);
-        model.list_warnings(&PaymentFile::split(payments, rows))
+        model.check_input(&PaymentFile::split(payments, rows)).warnings
     };
     assert!([warn(1, 1), warn(500, 1), warn(500, 8)].iter().all(Vec::is_empty));
     for found in [warn(3, 100), warn(500, 100)] {
@@ -300,5 +301,12 @@ fn the_examples_of_the_manual_are_the_generators() {
             std::fs::read_to_string(&path).unwrap() == text,
             "{name}.csv differs; set QUORATE_BLESS=1"
         );
+    }
+}
+
+fn compare_scores(lines: &[PaymentScore]) -> Option<crate::learn::compare::JointAndOwn> {
+    match pair_scores(lines).list_figures()? {
+        GainFigures::Classes(figures) => Some(figures),
+        GainFigures::Number(_) => None,
     }
 }

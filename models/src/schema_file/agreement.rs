@@ -1,5 +1,9 @@
 //! Joins the schema files of several parties, and suggests the line that settles each conflict or
 //! doubt.
+//!
+//! Different classes, declared units or types are conflicts, and so is a column that a party seems to have under another name.
+//! Typical values that differ by a factor of 5, zones at only some parties, and levels that may be spelled differently are
+//! doubts. If one party has no times at all, the derived hour and weekday are dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 

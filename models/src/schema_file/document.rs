@@ -17,6 +17,7 @@ use super::{PartySchema, lacks_levels, read_text};
 use crate::learn::LearnError;
 use crate::learn::roles::{find_aimed_role, keeps_weight};
 use crate::learn::words::key;
+use crate::table::keys::KeyRule;
 use crate::table::sketch::RowSelection;
 use crate::table::{Cell, LevelIndex, ReadOptions, TimeZone, meaning, name_key, range};
 
@@ -96,7 +97,8 @@ impl SchemaDocument {
         options.own_names = columns.chain(others).collect();
         options.customer = self.find_customer();
         let names = Vec::from_iter(self.customer.iter().chain(&options.customer).cloned());
-        options.keeping(&names)
+        let rule = if names.is_empty() { options.key_rule } else { KeyRule::Current };
+        options.keeping(&names).matching(rule)
     }
 
     /// Returns the range of a job's target, if the target is a number.

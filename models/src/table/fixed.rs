@@ -16,6 +16,9 @@
 //! | missing value, category | by the same words in every column | `values` |
 //!
 //! [`Table::doubt`] tells the owner, and nobody else, where the column as a whole shows another meaning.
+//!
+//! The job's columns locate neither the header nor the sheet. Without the owner's schema file, the header is the first line,
+//! unless that is a comment or has only one cell.
 
 use quorate_protocols::workload::{Column, ColumnKind, ColumnRole, Quantity};
 

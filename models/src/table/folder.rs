@@ -1,4 +1,7 @@
 //! Finds the parts of a table in a folder, as Spark, Hive and warehouses write them.
+//!
+//! Names that begin with `_` or `.` are skipped, and so are files that the log of Databricks or of a Spark stream excludes. An
+//! unfinished export is rejected, and so is a folder within a lake table.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -3,6 +3,21 @@
 //! The separator, the encoding, titles above the names and the decimal mark are recognised. What could be
 //! read in two ways is refused with the option that settles it, and so is what would be lost: a quotation
 //! mark that is never closed, a row that is cut off.
+//!
+//! - CSV is separated by commas, semicolons, tabs or bars, or as Excel's `sep=` line says, but not by spaces. A quote is
+//!   escaped as `""`, or as `\"` in Spark's files. Missing and duplicate column names are errors.
+//! - Parquet and Feather may use every compression but LZO. A column that a job uses may hold no lists, structs, intervals or
+//!   128-bit integers.
+//! - `N/A`, `None`, `.` and `#N/A` are missing values too, and so is `-` among numbers and dates.
+//!
+//! | limit | at most |
+//! |---|---|
+//! | cell | 32,767 bytes |
+//! | line | 4 MiB, plus 64 bytes per number of a vector |
+//! | columns | 65,536 |
+//! | unpacked file | 64 MiB or 200 times the packed size, whichever is more; 2,000 times for Parquet and Feather |
+//! | workbook or zip archive | 512 MiB |
+//! | job or schema file | 8 MiB |
 
 #[cfg(feature = "args")]
 pub mod args;
@@ -26,6 +41,7 @@ mod fixed;
 pub(crate) mod folder;
 mod header;
 mod input;
+pub(crate) mod keys;
 mod lake;
 mod lazy;
 pub(crate) mod month_filter;
@@ -139,6 +155,7 @@ pub struct ReadOptions {
     pub(crate) is_header_first: bool,
     /// The job's name for the column that tells customers apart.
     pub(crate) customer: Option<String>,
+    pub(crate) key_rule: keys::KeyRule,
     /// The months to which a [`TableOrigin`] restricts its rows.
     pub(crate) months: Option<MonthFilter>,
 }
@@ -149,6 +166,13 @@ impl ReadOptions {
     pub fn keeping(mut self, texts: &[String]) -> Self {
         self.texts.extend_from_slice(texts);
         self
+    }
+
+    /// Sets the rule by which identifiers and customers match.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn matching(self, key_rule: keys::KeyRule) -> Self {
+        Self { key_rule, ..self }
     }
 
     /// Returns the job's name for the column that tells customers apart.
@@ -397,6 +421,12 @@ impl Table {
     #[must_use]
     pub fn cell(&self, row: usize, column: usize) -> Cell<'_> {
         self.columns.get(column).map_or(Cell::Empty, |column| column.store.get(row))
+    }
+
+    /// As [`ReadOptions::matching`].
+    #[doc(hidden)]
+    pub const fn match_keys(&mut self, rule: keys::KeyRule) {
+        self.options.key_rule = rule;
     }
 
     /// The text in `row` and column position `column`, a number in its shortest form; empty beyond the

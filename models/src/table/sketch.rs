@@ -4,6 +4,10 @@
 //! hashes, so sketches add up over blocks of rows. The cells in which two sketches differ give a lower bound on the values that were
 //! added or removed.
 //!
+//! A large change makes each column with many values differ from all its earlier versions in 300 rows, or in all rows of a
+//! smaller table. A sketch takes a few kB per column and version. It holds no row, but whoever can open the store can test a
+//! guessed value against the sketch of a small table.
+//!
 //! # Security
 //! A change is large only if it shows in every column with many values. An export date, new row numbers or recomputed balances
 //! change some columns in all rows, but a job can read just the others.

@@ -2,6 +2,9 @@
 //!
 //! A time with a zone or an offset is converted to UTC first, so the same moment always gives the same numbers. A time
 //! without a zone is used as written. A column that the table has under such a name takes precedence.
+//!
+//! A date without a time has a missing hour, but 00:00 is always hour 0. Derived columns cannot be categorical, and
+//! `--ignore COLUMN` leaves both out. The kinds `measure` and `weekday` use a date as written, without conversion to UTC.
 
 use chrono::{Datelike as _, Timelike as _};
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};

@@ -1,4 +1,8 @@
 //! Finds the month of each row in a table that holds a trailing window of months.
+//!
+//! Of several columns of dates, the one whose last month is nearest to the data set's month counts. Without dates, the file's
+//! name decides (`2026-05.csv`, `year=2026/month=5/`). All other rows count for the data set's month, and so do those that are
+//! over five years old. A month without a limit of its own has that of the data set `default`, up to epsilon 10.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

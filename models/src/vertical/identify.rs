@@ -2,10 +2,10 @@
 //! alike.
 //!
 //! The rules are part of the job, since identifiers that parties normalise differently do not match.
+//!
+//! Identifiers match whatever their Unicode form. Of the label holder's rows with one identifier, one stands for all: the
+//! parties' trees use the first label, and the last model all of them.
 
-use std::borrow::Cow;
-
-use chrono::{Datelike as _, NaiveTime};
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::psi::IdentifierHash;
 use quorate_protocols::workload::VerticalSpec;
@@ -14,8 +14,8 @@ use unicode_normalization::UnicodeNormalization;
 use zeroize::Zeroizing;
 
 use crate::learn::LearnError;
-use crate::learn::identifiers::text::is_valid_iban;
-use crate::table::{Cell, CellType, DateOrder, Stamp, Table, whole_digits};
+use crate::table::Table;
+use crate::table::keys::{KeyRule, MergedKeys, identify_part};
 
 /// Most columns of one identifier.
 pub const MAX_COLUMNS: usize = 16;
@@ -59,6 +59,10 @@ pub struct ColumnRule {
 }
 
 impl ColumnRule {
+    pub(crate) fn usual(column: &str) -> Self {
+        Self { column: column.to_owned(), case: CaseRule::Lower, characters: Characters::All }
+    }
+
     /// The normalised text; empty when nothing of it counts.
     ///
     /// Unicode's form NFKC (so that composed and decomposed letters, full-width digits and ligatures
@@ -100,55 +104,12 @@ impl ColumnRule {
     }
 }
 
-/// Returns the one spelling of a whole number or a time, nothing for a missing value, and any other text as it is.
-///
-/// A word such as `Null` or `Na` can be a surname, so it is missing only if it `is_alone` in the identifier.
-fn spell_value(text: &str, order: Option<DateOrder>, is_alone: bool) -> Cow<'_, str> {
-    // `100.000` and `100,000` may be a hundred thousand.
-    let is_ungrouped = |digits: &str| digits.len() > 3 || text.len() != digits.len() + 4;
-    match Cell::Text(text).classify(order) {
-        CellType::Missing if is_alone || !text.chars().all(char::is_alphabetic) => "".into(),
-        CellType::Number(value) => match whole_digits(text) {
-            Some(digits) if is_ungrouped(digits) => digits.into(),
-            // R writes `1e+05` where that is shorter. Longer forms may have lost digits.
-            None if text.contains("e+") && value.abs() < 1e15 => {
-                let digits = value.to_string();
-                if text.len() < digits.len() { digits.into() } else { text.into() }
-            }
-            // Java and Spark write `1.2345678E7` from ten million on, with all digits.
-            None if text.contains('E')
-                && text.trim_start_matches('-').find('.') == Some(1)
-                && !text.contains('+')
-                && (1e7..1e15).contains(&value.abs())
-                && value.fract() == 0.0 =>
-            {
-                value.to_string().into()
-            }
-            _ => text.into(),
-        },
-        CellType::Text(_) if text.ends_with('0') => {
-            let units = text.trim_end_matches('0').strip_suffix(',');
-            units
-                .filter(|own| whole_digits(own) == Some(*own) && is_ungrouped(own))
-                .unwrap_or(text)
-                .into()
-        }
-        // With a year of two digits, a code such as `12.03.04` would be a date too.
-        CellType::Time(Stamp { date, time }) if text.contains(&date.year().to_string()) => {
-            match time.filter(|time| *time != NaiveTime::MIN) {
-                Some(time) => date.and_time(time).to_string().into(),
-                None => date.to_string().into(),
-            }
-        }
-        _ => text.into(),
-    }
-}
-
 /// What to tell of a column of numbers in which some have lost their leading zeros, as in a spreadsheet: they
 /// are shorter than the others, which do begin with zeros.
 #[must_use]
 pub fn lost_zeros(table: &Table, column: &str) -> Option<String> {
-    let position = table.position(column).ok()?;
+    let position =
+        table.position(column).ok().filter(|_| table.options().key_rule == KeyRule::Earlier)?;
     let digits = |row: usize| {
         let text = table.text(row, position);
         (!text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())).then_some(text)
@@ -163,6 +124,10 @@ pub fn lost_zeros(table: &Table, column: &str) -> Option<String> {
          {whole:?}), so they will not match the other parties' rows",
         table.rows()
     ))
+}
+
+fn hash_key(columns: &[&[u8]]) -> Hash {
+    hash_parts("quorate/identifier-key/1", columns)
 }
 
 /// What identifies a row: some columns together.
@@ -183,12 +148,7 @@ impl IdentifierRule {
     /// By these columns together, all of their characters, without regard to case.
     #[must_use]
     pub fn of_columns(names: &[String]) -> Self {
-        let column = |name: &String| ColumnRule {
-            column: name.clone(),
-            case: CaseRule::Lower,
-            characters: Characters::All,
-        };
-        Self { columns: names.iter().map(column).collect() }
+        Self { columns: names.iter().map(|name| ColumnRule::usual(name)).collect() }
     }
 
     /// The normalised texts of `row`, one for each column, empty where there is nothing.
@@ -221,15 +181,63 @@ impl IdentifierRule {
     }
 
     /// Returns a value for each row that is equal for equal identifiers. It never leaves the party.
-    pub(super) fn list_keys(&self, table: &Table) -> Result<Vec<Option<Hash>>, LearnError> {
-        self.of_rows(table, |columns| hash_parts("quorate/identifier-key/1", columns))
+    pub(crate) fn list_keys(&self, table: &Table) -> Result<Vec<Option<Hash>>, LearnError> {
+        self.of_rows(table, hash_key)
     }
 
-    /// What `make` makes of the identifying columns of each row, `None` where one of them is empty.
-    ///
-    /// # Errors
-    /// As [`IdentifierRule::identifiers`].
+    fn find_merged(
+        &self,
+        table: &Table,
+        keys: impl Iterator<Item = Option<Hash>>,
+    ) -> Result<MergedKeys<Hash>, LearnError> {
+        let positions = self.positions(table)?;
+        let write =
+            |row| Vec::from_iter(positions.iter().map(|at| table.text(row, *at).trim())).join(", ");
+        Ok(MergedKeys::find(keys.enumerate().filter_map(|(row, key)| Some((key?, write(row))))))
+    }
+
+    /// Returns a warning if a table spells one identifier in several ways.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn warn_of_merged(&self, table: &Table) -> Option<String> {
+        let merged =
+            self.find_merged(table, self.spell_rows(table, hash_key).ok()?.into_iter()).ok()?;
+        let effect = match table.options().key_rule {
+            KeyRule::Earlier => "Their rows count as one person's",
+            KeyRule::Current => "They may be different people, so their rows get no joint score",
+        };
+        let names = Vec::from_iter(self.columns.iter().map(|rule| rule.column.as_str()));
+        merged.warn(
+            &names.join(", "),
+            &format!("{effect}; give each person one identifier of its own"),
+        )
+    }
+
+    /// Returns for each row whether it lacks a key only because another identifier coincides with its own.
+    pub(super) fn list_clashes(&self, table: &Table) -> Result<Vec<bool>, LearnError> {
+        let (all, kept) = (self.spell_rows(table, |_| ())?, self.list_keys(table)?);
+        Ok(all.iter().zip(kept).map(|(own, kept)| own.is_some() && kept.is_none()).collect())
+    }
+
+    /// What `make` makes of the identifying columns of each row, `None` where one of them is empty. Under the current
+    /// rule, identifiers that coincide give `None` too.
     pub(super) fn of_rows<T>(
+        &self,
+        table: &Table,
+        make: impl Fn(&[&[u8]]) -> T,
+    ) -> Result<Vec<Option<T>>, LearnError> {
+        if table.options().key_rule == KeyRule::Earlier {
+            return self.spell_rows(table, make);
+        }
+        let rows = self.spell_rows(table, |columns| (hash_key(columns), make(columns)))?;
+        let merged = self.find_merged(table, rows.iter().map(|row| Some(row.as_ref()?.0)))?;
+        Ok(rows
+            .into_iter()
+            .map(|row| Some(row.filter(|(key, _)| !merged.contains(key))?.1))
+            .collect())
+    }
+
+    fn spell_rows<T>(
         &self,
         table: &Table,
         make: impl Fn(&[&[u8]]) -> T,
@@ -239,13 +247,12 @@ impl IdentifierRule {
         let spell = |row: usize, at: usize| {
             let (rule, text) = (&self.columns[at], table.text(row, positions[at]));
             match rule.characters {
-                Characters::All => {
-                    let mut own = rule.apply(&spell_value(text, orders[at], positions.len() == 1));
-                    if own.contains([' ', '-', '.', '/']) && is_valid_iban(&own) {
-                        own.retain(|letter| letter.is_ascii_alphanumeric());
-                    }
-                    own
-                }
+                Characters::All => identify_part(
+                    text,
+                    orders[at],
+                    (rule.case, positions.len() == 1),
+                    table.options().key_rule,
+                ),
                 _ => rule.apply(text),
             }
         };

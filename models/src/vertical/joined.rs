@@ -1,6 +1,6 @@
 //! A vertical model with the parts of all parties, for a machine that has all their tables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use quorate_crypto::merkle::{Hash, hash_parts};
@@ -8,27 +8,31 @@ use quorate_protocols::fedv::linear::Targets;
 use quorate_protocols::fedv::trees::OPENED_BITS;
 use quorate_protocols::wire::Name;
 use quorate_protocols::wire::decode_own;
-use quorate_protocols::workload::{Block, TargetKind, VerticalModel, VerticalSpec};
+use quorate_protocols::workload::{Block, TargetKind, VerticalSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::block::fill_targets;
 use super::identify::IdentifierRule;
+use super::linear_ending::{LinearEnding, SCORE_ONE};
 use super::linear_part::LinearPart;
 use super::part::outputs;
 use super::trees::{LastModel, TreePart};
+use crate::input_check::InputCheck;
 use crate::learn::LearnError;
-use crate::learn::compare::{JointAndOwn, LEAST_ROWS, ModelQuality};
+use crate::learn::choice::gain::PairedScores;
 use crate::learn::fit::readable_rows;
 use crate::packed_model::{pack_model, read_packed_model};
+use crate::schema_file::SchemaDocument;
 use crate::table::Table;
+use crate::table::keys::KeyRule;
 
 /// The key `kind` of the file.
 const KIND: &str = "vertical";
 /// What a party does that has several rows with one identifier.
 const REPEATS: &str = "repeats";
-/// The unit of a linear score.
-const SCORE_ONE: f64 = (1u64 << 36) as f64;
+/// The format that this version writes. Format 1 has no `ending`, and the earlier rule for keys.
+const FORMAT: u32 = 2;
 
 /// What one party keeps of a vertical model.
 #[derive(Clone, Serialize, Deserialize)]
@@ -58,12 +62,14 @@ impl VerticalPart {
 }
 
 /// The result for one row of the label holder's table.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct JoinedScore {
     /// One value for each output, or none.
     pub values: Vec<f64>,
     /// Why the row has no score, or only that of the label holder's own columns.
     pub note: Option<String>,
+    /// The plain score of a linear model that has a last model.
+    pub linear: Option<f64>,
 }
 
 /// The other parties' summed score of a row, or why it has none.
@@ -78,8 +84,13 @@ pub struct JoinedModel {
     pub schemas: Vec<String>,
     /// Trees on the label holder's own columns.
     alone: Option<LastModel>,
-    /// What is added to the log-odds of a logistic regression.
+    /// What format 1 adds to the log-odds of a logistic regression.
     shift: f64,
+    #[serde(skip)]
+    ending: Option<LinearEnding>,
+    /// The rule with which its tables must be read.
+    #[serde(skip)]
+    pub key_rule: KeyRule,
 }
 
 /// Returns the labelled rows of the label holder's table for the training, in a pseudorandom order,
@@ -108,43 +119,45 @@ pub fn hide_people(
 }
 
 impl JoinedModel {
-    /// Joins the `parts` that a job has trained on the label holder's rows `seen`.
+    /// Joins the `parts` and the `ending` that a job has trained on the rows `seen` of the label holder's `table`.
     ///
     /// # Errors
-    /// [`LearnError`] if the tables are not those of the job.
+    /// [`LearnError`] if the table is not that of the job.
     pub fn new(
-        parts: Vec<VerticalPart>,
+        (parts, mut ending): (Vec<VerticalPart>, Option<LinearEnding>),
         schemas: Vec<String>,
-        tables: &[Table],
+        table: &Table,
         seen: &[usize],
     ) -> Result<Self, LearnError> {
-        let mut model = Self { parts, schemas, alone: None, shift: 0.0 };
-        let (spec, own) = (model.spec().clone(), model.block(0)?.columns.clone());
-        let readable = BTreeSet::from_iter(readable_rows(&tables[0], &own)?);
-        let seen = Vec::from_iter(seen.iter().copied().filter(|row| readable.contains(row)));
-        if spec.outputs() == 1 && !own.is_empty() {
-            model.alone = Some(LastModel::train_alone(&tables[0], &spec, &seen)?);
-        }
-        if matches!(spec.model, VerticalModel::Logistic { .. }) && spec.outputs() == 1 {
-            model.shift = model.find_shift(tables, &seen)?;
-        }
-        Ok(model)
+        let alone = match &mut ending {
+            Some(ending) => ending.alone.take(),
+            None if parts[0].describe().0.outputs() == 1 => {
+                LastModel::train_alone(table, parts[0].describe().0, seen)?
+            }
+            None => None,
+        };
+        Ok(Self { parts, schemas, alone, shift: 0.0, ending, key_rule: KeyRule::Current })
     }
 
-    /// Returns the shift at which the mean score of `rows` is their share of cases. The job's few
-    /// and noisy steps leave the bias near 0, which overrates a rare class.
-    fn find_shift(&self, tables: &[Table], rows: &[usize]) -> Result<f64, LearnError> {
-        let (scores, labels) = self.pair_with_labels(tables, rows)?;
-        let cases = labels.iter().sum::<usize>() as f64;
-        let expect = |shift: f64| -> f64 {
-            let odds = scores.iter().map(|(_, chance)| chance / (1.0 - chance) * libm::exp(shift));
-            odds.map(|odds| 1.0 - 1.0 / (1.0 + odds)).sum()
-        };
-        let halve = |low: f64, bit: i32| {
-            let higher = low + 2f64.powi(bit);
-            if expect(higher) < cases { higher } else { low }
-        };
-        Ok((-12..4).rev().fold(-8.0, halve))
+    /// Returns whether the results have a plain linear score beside that of the last model.
+    #[must_use]
+    pub const fn has_linear_score(&self) -> bool {
+        self.ending.is_some()
+    }
+
+    /// Checks the table of a party, by its position.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the table lacks a column.
+    pub fn check_input(&self, party: usize, table: &Table) -> Result<InputCheck, LearnError> {
+        let mut check = InputCheck::of_columns(table, &self.block(party)?.columns)?;
+        check.check_signs(
+            table,
+            &SchemaDocument::parse(&self.schemas[party], "the model's schema")?,
+        );
+        let merged = IdentifierRule::of(self.spec()).warn_of_merged(table);
+        check.warnings.splice(..0, table.notes().iter().cloned().chain(merged));
+        Ok(check)
     }
 
     /// Returns the job that has trained the model.
@@ -166,11 +179,14 @@ impl JoinedModel {
     fn sum_others(&self, tables: &[Table]) -> Result<Vec<OthersScore>, LearnError> {
         let rule = IdentifierRule::of(self.spec());
         let keys = rule.list_keys(&tables[0])?;
-        let start = |key: &Option<Hash>| match key {
+        let start = |(key, clashes): (&Option<Hash>, bool)| match key {
             Some(_) => Ok(vec![0; self.spec().outputs()]),
+            None if clashes => {
+                Err("another identifier differs from this one only in case or format".to_owned())
+            }
             None => Err("the row has no identifier".to_owned()),
         };
-        let mut sums = Vec::from_iter(keys.iter().map(start));
+        let mut sums = Vec::from_iter(keys.iter().zip(rule.list_clashes(&tables[0])?).map(start));
         for (party, (part, table)) in self.parts.iter().zip(tables).enumerate().skip(1) {
             let Block { party: name, columns } = self.block(party)?;
             let (rows, own_keys) = (readable_rows(table, columns)?, rule.list_keys(table)?);
@@ -203,96 +219,99 @@ impl JoinedModel {
     pub fn score(&self, tables: &[Table]) -> Result<Vec<JoinedScore>, LearnError> {
         let (table, columns, others) =
             (&tables[0], &self.block(0)?.columns, self.sum_others(tables)?);
-        let unreadable = Some("the row has an empty or unreadable cell".to_owned());
-        let mut results = vec![JoinedScore { values: Vec::new(), note: unreadable }; table.rows()];
-        let (mut joint, mut sums, mut lone) = (Vec::new(), Vec::new(), Vec::new());
+        let note = Some("the row has an empty or unreadable cell".to_owned());
+        let mut results = vec![JoinedScore { note, ..JoinedScore::default() }; table.rows()];
+        let (mut joint, mut lone) = (Vec::new(), Vec::new());
         for row in readable_rows(table, columns)? {
             results[row].note = others[row].as_ref().err().cloned();
             match &others[row] {
-                Ok(sum) => {
-                    joint.push(row);
-                    sums.push(sum);
-                }
+                Ok(sum) => joint.push((row, sum.clone())),
                 Err(_) => lone.push(row),
             }
         }
-        match &self.parts[0] {
+        let rows = Vec::from_iter(joint.iter().map(|(row, _)| *row));
+        let last = match &self.parts[0] {
             VerticalPart::Linear(part) => {
                 #[expect(clippy::cast_possible_truncation, reason = "below 2^40")]
-                let shift = (self.shift * SCORE_ONE) as i64;
-                for ((row, own), others) in joint.iter().zip(part.score(table, &joint)?).zip(sums) {
-                    let sum = own.iter().zip(others).map(|(own, others)| own + others + shift);
-                    results[*row].values = part.decide(&Vec::from_iter(sum));
+                let plain = part.add_own(table, &joint, (self.shift * SCORE_ONE) as i64)?;
+                for (row, values) in rows.iter().zip(plain) {
+                    results[*row] = JoinedScore {
+                        linear: self.ending.as_ref().map(|_| values[0]),
+                        values,
+                        note: None,
+                    };
                 }
+                let Some(ending) = &self.ending else { return Ok(results) };
+                ending.score(part, table, &joint)?
             }
             VerticalPart::Trees(part) => {
                 let unit = f64::from(1u32 << OPENED_BITS);
-                let others = Vec::from_iter(sums.iter().map(|sum| sum[0] as f64 / unit));
-                let last = part.last.as_ref().ok_or(LearnError::State)?;
-                for (row, score) in
-                    joint.iter().zip(last.score(table, columns, (&joint, &others))?)
-                {
-                    results[*row].values = vec![score];
-                }
-                for (row, score) in lone.iter().zip(self.score_alone(table, &lone)?) {
-                    let note = results[*row].note.take().map(|why| format!("alone: {why}"));
-                    results[*row] = JoinedScore { values: vec![score], note };
-                }
+                let others = Vec::from_iter(joint.iter().map(|(_, sum)| sum[0] as f64 / unit));
+                part.last.as_ref().ok_or(LearnError::State)?.score(
+                    table,
+                    columns,
+                    (&rows, &others),
+                )?
             }
+        };
+        rows.iter().zip(last).for_each(|(row, score)| results[*row].values = vec![score]);
+        let alone = self
+            .alone
+            .as_ref()
+            .map(|alone| alone.score_alone(table, columns, &lone))
+            .transpose()?;
+        for (row, score) in lone.iter().zip(alone.unwrap_or_default()) {
+            let note = results[*row].note.take().map(|why| format!("alone: {why}"));
+            results[*row] = JoinedScore { values: vec![score], note, linear: None };
         }
         Ok(results)
     }
 
-    /// Returns the scores of the label holder's own trees, or nothing if it has none.
-    fn score_alone(&self, table: &Table, rows: &[usize]) -> Result<Vec<f64>, LearnError> {
-        let Some(alone) = &self.alone else { return Ok(Vec::new()) };
-        alone.score(table, &self.block(0)?.columns, (rows, &vec![0.0; rows.len()]))
-    }
-
-    /// Returns those of the `rows` that all parties have, with their scores, and their classes.
-    #[allow(clippy::type_complexity, reason = "two lists of the same length")]
-    fn pair_with_labels(
-        &self,
-        tables: &[Table],
-        rows: &[usize],
-    ) -> Result<(Vec<(usize, f64)>, Vec<usize>), LearnError> {
-        let results = self.score(tables)?;
-        let rows = Vec::from_iter(rows.iter().copied().filter(|row| results[*row].note.is_none()));
-        let labels = match &fill_targets(&tables[0], self.spec(), &rows)?.0 {
-            Targets::Classes(classes) => classes.clone(),
-            Targets::Real(_) => return Err(LearnError::State),
-        };
-        let scores = rows.iter().map(|row| (*row, results[*row].values[0])).collect();
-        Ok((scores, labels.into_iter().map(|label| label as usize).collect()))
-    }
-
-    /// Compares the model with the label holder's own trees, on those of its `hidden` rows that all
-    /// parties have. Needs two classes, and ten rows of each.
+    /// Returns the scores of the model and of the label holder's own, for those of its `hidden` rows that all
+    /// parties have. Without a model of its own, it predicts the shares of the classes in the rows `seen`.
     ///
     /// # Errors
     /// [`LearnError::Data`] if a table lacks a column.
-    pub fn compare(
+    pub fn pair_scores(
         &self,
         tables: &[Table],
-        hidden: &[usize],
-    ) -> Result<Option<JointAndOwn>, LearnError> {
-        if self.alone.is_none() {
-            return Ok(None);
+        [seen, hidden]: [&[usize]; 2],
+    ) -> Result<PairedScores, LearnError> {
+        let (table, spec, results) = (&tables[0], self.spec(), self.score(tables)?);
+        let rows =
+            Vec::from_iter(hidden.iter().copied().filter(|row| results[*row].note.is_none()));
+        if rows.is_empty() || matches!(spec.target_kind, TargetKind::Real { .. }) {
+            return Ok(PairedScores::default());
         }
-        let (scores, labels) = self.pair_with_labels(tables, hidden)?;
-        let (rows, mut joint): (Vec<usize>, Vec<f64>) = scores.into_iter().unzip();
-        if self.spec().model == VerticalModel::Svm {
-            joint.iter_mut().for_each(|margin| *margin = 1.0 / (1.0 + libm::exp(-*margin)));
-        }
-        let cases: usize = labels.iter().sum();
-        if cases.min(rows.len() - cases) < LEAST_ROWS {
-            return Ok(None);
-        }
-        let [joint, own] = [joint, self.score_alone(&tables[0], &rows)?].map(|scores| {
-            let chances = Vec::from_iter(scores.iter().map(|chance| vec![1.0 - chance, *chance]));
-            ModelQuality::of(&chances, &labels, true)
-        });
-        Ok(Some(JointAndOwn { rows: rows.len(), positives: Some(cases), joint, own }))
+        let read_labels = |rows: &[usize]| match &fill_targets(table, spec, rows)?.0 {
+            Targets::Classes(classes) => Ok(classes.clone()),
+            Targets::Real(_) => Err(LearnError::State),
+        };
+        let (labels, columns, classes) =
+            (read_labels(&rows)?, &self.block(0)?.columns, spec.outputs().max(2));
+        let spread = |values: &[f64]| {
+            if let [chance] = values { vec![1.0 - chance, *chance] } else { values.to_vec() }
+        };
+        let own = match &self.alone {
+            Some(alone) => alone
+                .score_alone(table, columns, &rows)?
+                .iter()
+                .map(|chance| spread(&[*chance]))
+                .collect(),
+            None if classes > 2 && !columns.is_empty() => {
+                LastModel::score_classes_alone(table, spec, [seen, &rows])?
+            }
+            None => {
+                let known = read_labels(seen)?;
+                let share = |class| {
+                    known.iter().filter(|label| **label as usize == class).count() as f64
+                        / known.len() as f64
+                };
+                vec![(0..classes).map(share).collect(); rows.len()]
+            }
+        };
+        let joint = rows.iter().map(|row| spread(&results[*row].values)).collect();
+        Ok(PairedScores::of_classes(classes, labels, [own, joint]))
     }
 
     /// Returns the content of the model's file.
@@ -303,12 +322,19 @@ impl JoinedModel {
             TargetKind::Classes(classes) => classes.as_slice(),
             TargetKind::Real { .. } => &[],
         };
-        let described = json!({
+        let mut described = json!({
             "target": spec.target, "classes": classes, "outputs": outputs(spec),
             "model": spec.model, "identifiers": spec.identifiers,
             "parties": Vec::from_iter(self.parts.iter().map(|part| part.describe().1)),
         });
-        pack_model((KIND, 1), self, described)
+        let weights = self.parts.iter().filter_map(|part| match part {
+            VerticalPart::Linear(part) => serde_json::from_str::<Value>(&part.document).ok(),
+            VerticalPart::Trees(_) => None,
+        });
+        if spec.trees().is_none() {
+            described["weights"] = weights.collect();
+        }
+        pack_model((KIND, FORMAT), &(self, &self.ending), described)
     }
 
     /// Reads a model file, unless it is of another kind.
@@ -317,6 +343,16 @@ impl JoinedModel {
     /// [`LearnError::Data`] if it is damaged, or of a later version.
     pub fn read(path: &Path) -> Result<Option<Self>, LearnError> {
         let is_whole = |own: &Self| own.parts.len() > 1 && own.parts.len() == own.schemas.len();
-        read_packed_model(path, (KIND, 1), |_, packed| decode_own(packed).ok().filter(is_whole))
+        let decode = |format, packed: &[u8]| match format {
+            1 => decode_own(packed).ok(),
+            _ => decode_own(packed).ok().map(|(model, ending)| Self {
+                ending,
+                key_rule: KeyRule::Current,
+                ..model
+            }),
+        };
+        read_packed_model(path, (KIND, FORMAT), |format, packed| {
+            decode(format, packed).filter(is_whole)
+        })
     }
 }

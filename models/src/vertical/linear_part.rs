@@ -13,6 +13,9 @@ use super::trees::{find_revealed_by, read_columns};
 use crate::learn::LearnError;
 use crate::table::Table;
 
+/// Rows of the label holder's table, each with the other parties' summed score for each output.
+pub type OthersScores = Vec<(usize, Vec<i64>)>;
+
 /// One party's weights, and how its columns become features.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct LinearPart {
@@ -67,7 +70,7 @@ impl LinearPart {
         })
     }
 
-    fn block(&self) -> Result<&Block, LearnError> {
+    pub(super) fn block(&self) -> Result<&Block, LearnError> {
         self.spec.block(&self.party).ok_or(LearnError::State)
     }
 
@@ -91,7 +94,7 @@ impl LinearPart {
     }
 
     /// Returns the probabilities, decision values or number that a row's summed score stands for.
-    pub(super) fn decide(&self, sum: &[i64]) -> Vec<f64> {
+    fn decide(&self, sum: &[i64]) -> Vec<f64> {
         let mut values = decisions(self.spec.model, sum);
         if let TargetKind::Real { offset, scale } = self.spec.target_kind {
             values.iter_mut().for_each(|value| *value = offset + scale * *value);
@@ -99,33 +102,44 @@ impl LinearPart {
         values
     }
 
-    /// Returns the label holder's results, given the `sums` that a `job` has opened for some rows of
-    /// its table. A person's further rows without a label share the other parties' score.
+    /// Takes the label holder's own score out of the `sums` that a `job` has opened for some rows of its table. Returns
+    /// the others' score of the rows without a label, and of those with one. A person's further rows share it.
     ///
     /// # Errors
     /// [`LearnError`] if the table is not the one that the job ran with.
-    pub fn score_people(
+    pub fn split_others(
         &self,
         table: &Table,
         job: &VerticalSpec,
-        sums: &[(usize, &[i64])],
-    ) -> Result<Vec<(usize, Vec<f64>)>, LearnError> {
-        if sums.is_empty() {
-            return Ok(Vec::new());
-        }
-        let (own, labelled) = (OwnRows::new(table, job, &self.party)?, list_labelled(table, job)?);
-        let list_rows = |row: usize| own.list_represented(row).filter(|row| !labelled[*row]);
-        let rows = Vec::from_iter(sums.iter().flat_map(|(row, _)| list_rows(*row)));
-        let (scores, mut results) = (self.score(table, &rows)?, Vec::new());
-        for (first, sum) in sums {
-            let start = results.len();
-            for (row, score) in list_rows(*first).zip(&scores[start..]) {
-                let others =
-                    sum.iter().zip(&scores[start]).map(|(sum, own)| sum.wrapping_sub(*own));
-                let sum = others.zip(score).map(|(others, own)| others.wrapping_add(*own));
-                results.push((row, self.decide(&Vec::from_iter(sum))));
+        sums: &[(usize, Vec<i64>)],
+    ) -> Result<[OthersScores; 2], LearnError> {
+        let (people, labelled) =
+            (OwnRows::new(table, job, &self.party)?, list_labelled(table, job)?);
+        let own = self.score(table, &Vec::from_iter(sums.iter().map(|(row, _)| *row)))?;
+        let mut by_label: [OthersScores; 2] = Default::default();
+        for ((first, sum), own) in sums.iter().zip(own) {
+            let others =
+                Vec::from_iter(sum.iter().zip(own).map(|(sum, own)| sum.wrapping_sub(own)));
+            for row in people.list_represented(*first) {
+                by_label[usize::from(labelled[row])].push((row, others.clone()));
             }
         }
-        Ok(results)
+        Ok(by_label)
+    }
+
+    /// Returns the plain result of each of the label holder's `rows`. `shift` is added to every score.
+    pub(super) fn add_own(
+        &self,
+        table: &Table,
+        rows: &OthersScores,
+        shift: i64,
+    ) -> Result<Vec<Vec<f64>>, LearnError> {
+        let own = self.score(table, &Vec::from_iter(rows.iter().map(|(row, _)| *row)))?;
+        let decide = |((_, others), own): (&(usize, Vec<i64>), Vec<i64>)| {
+            self.decide(&Vec::from_iter(
+                others.iter().zip(own).map(|(others, own)| others.wrapping_add(own + shift)),
+            ))
+        };
+        Ok(rows.iter().zip(own).map(decide).collect())
     }
 }

@@ -4,6 +4,7 @@ pub mod block;
 pub mod fit;
 pub mod identify;
 pub(crate) mod joined;
+pub(crate) mod linear_ending;
 pub(crate) mod linear_part;
 pub mod part;
 pub mod plaintext_reference;

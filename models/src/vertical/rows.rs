@@ -46,6 +46,10 @@ impl OwnRows {
         if !identifiers.is_empty() && !identifiers.iter().any(Option::is_some) {
             notes.push(format!("no row has an identifier ({})", spec.identifiers.join(", ")));
         }
+        notes.extend(rule.warn_of_merged(table));
+        if spec.holder != *name {
+            notes.extend(warn_of_repeats(table, &spec.identifiers).map(|(_, warning)| warning));
+        }
         let columns = spec.block(name).map_or(&[][..], |block| &block.columns);
         check_identifiers_apart(table, spec, columns)?;
         let all: Vec<usize> = (0..identifiers.len()).collect();
@@ -113,6 +117,22 @@ impl OwnRows {
         let chosen = self.chosen.as_ref().and_then(|chosen| chosen.get(row as usize));
         chosen.map_or(row, |place| u32::try_from(*place).unwrap_or(u32::MAX))
     }
+}
+
+/// Returns how many rows of a party without labels share their identifier, and a warning, if any do.
+#[doc(hidden)]
+#[must_use]
+pub fn warn_of_repeats(table: &Table, identifiers: &[String]) -> Option<(usize, String)> {
+    let keys = IdentifierRule::of_columns(identifiers).list_keys(table).ok()?;
+    let mut keys = Vec::from_iter(keys.into_iter().flatten());
+    keys.sort_unstable();
+    let count: usize = keys.chunk_by(|a, b| a == b).map(<[_]>::len).filter(|rows| *rows > 1).sum();
+    let warning = format!(
+        "{count} of {} rows repeat an identifier and are left out, because only the label holder may have several rows of a \
+         person; keep one row for each, or add a second --identifier, such as the month",
+        table.rows()
+    );
+    (count > 0).then_some((count, warning))
 }
 
 /// Returns for each row of the label holder's table whether the job trains on it.

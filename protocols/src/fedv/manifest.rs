@@ -8,9 +8,35 @@ use super::{PROTOCOL_ID, label_account};
 use crate::job::Manifest;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
-use crate::workload::{LabelPrivacy, Workload};
+use crate::workload::{LabelPrivacy, VerticalSpec, Workload};
 
 impl Manifest {
+    /// The `version` of a vertical job of the second edition. Earlier programs reject it.
+    #[doc(hidden)]
+    pub const SECOND_VERTICAL_EDITION: u16 = 3;
+
+    /// Returns whether a vertical job aligns only by oblivious transfer, and lets a linear training end in a last model.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_second_vertical_edition(&self) -> bool {
+        self.is_vertical() && self.version == Self::SECOND_VERTICAL_EDITION
+    }
+
+    /// Returns whether a linear training also opens the final scores of its labelled rows, for the last model.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn scores_labelled_rows(&self) -> bool {
+        let is_fit = |spec: &VerticalSpec| {
+            spec.trees().is_none() && spec.needs_target() && spec.outputs() == 1
+        };
+        self.has_second_vertical_edition() && super::spec(self).is_ok_and(is_fit)
+    }
+
+    /// Returns how many of the rows with and without a label a linear job scores at its end.
+    pub(crate) fn count_scored_rows(&self, (trained, scored): (u32, u32)) -> u32 {
+        if self.scores_labelled_rows() { trained.saturating_add(scored) } else { scored }
+    }
+
     /// Whether parties of this job hold different columns.
     #[must_use]
     pub const fn is_vertical(&self) -> bool {

@@ -561,11 +561,12 @@ pub(crate) fn check_certificates(
 }
 
 /// Rows of a batch of an epoch, or `None` when the epoch has no such batch.
-pub(crate) fn batch_rows(spec: &VerticalSpec, epoch: &EpochOpen, counter: u32) -> Option<u32> {
+pub(crate) fn batch_rows(manifest: &Manifest, epoch: &EpochOpen, counter: u32) -> Option<u32> {
+    let spec = spec(manifest).ok()?;
     if let Some(trees) = spec.trees() {
         return trees::step_rows(trees, epoch, counter);
     }
-    let (trained, scored) = epoch.split;
+    let (trained, scored) = (epoch.split.0, manifest.count_scored_rows(epoch.split));
     let start = counter.checked_mul(spec.batch)?;
     if epoch.epoch < spec.epochs {
         let end = start.checked_add(spec.batch)?;
@@ -597,7 +598,7 @@ pub(crate) fn check_batch(
         && fields.manifest == epoch.manifest
         && fields.epoch == epoch.epoch
         && fields.purpose == purpose
-        && batch_rows(spec, epoch, fields.counter) == Some(fields.rows)
+        && batch_rows(manifest, epoch, fields.counter) == Some(fields.rows)
         && fields.roster_root == roster_root(&epoch.roster)
         && fields.order == epoch.order;
     if !holds(Check::Label, right) {

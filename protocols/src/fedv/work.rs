@@ -25,7 +25,6 @@ use crate::rejection::{Code, Culprit, Rejection};
 use crate::test_switches::find_test_seed;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, decode, encode};
-use crate::workload::VerticalSpec;
 
 /// A party's keys and the job.
 #[derive(Clone, Copy)]
@@ -168,7 +167,7 @@ impl Participant<'_> {
         let spec = spec(self.manifest)?;
         let (contributions, of_holder) = self.contributions((epoch, open), commits, shares)?;
         let bits = trained.map_or(of_holder, <[u8]>::to_vec);
-        Order::new(spec, open, &bits, &mixed(&contributions))
+        Order::new(self.manifest, open, &bits, &mixed(&contributions))
             .map_err(|rejection| rejection.blaming(Culprit::Party(spec.holder.clone())))
     }
 
@@ -636,11 +635,12 @@ pub struct Order {
 
 impl Order {
     fn new(
-        spec: &VerticalSpec,
+        manifest: &Manifest,
         open: &EpochOpen,
         trained: &[u8],
         seed: &Secret<[u8; 32]>,
     ) -> Result<Self, Rejection> {
+        let spec = spec(manifest)?;
         let bit =
             |row: u32| trained.get(row as usize / 8).is_some_and(|byte| byte >> (row % 8) & 1 == 1);
         let (mut with, mut without) = (Vec::new(), Vec::new());
@@ -660,6 +660,9 @@ impl Order {
         }
         let size = spec.batch as usize;
         if open.epoch >= spec.epochs {
+            if manifest.scores_labelled_rows() {
+                without.extend(with);
+            }
             return Ok(Self { batches: without.chunks(size).map(<[u32]>::to_vec).collect() });
         }
         Ok(Self { batches: batches(&with, size, seed) })

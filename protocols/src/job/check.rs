@@ -66,7 +66,7 @@ impl Manifest {
     /// [`Code::BadManifest`] with the reason.
     pub fn check(&self) -> Result<(), Rejection> {
         let bad = |why: String| Err(Rejection::new(Code::BadManifest, why));
-        if self.version != MANIFEST_VERSION {
+        if self.version != MANIFEST_VERSION && !self.has_second_vertical_edition() {
             return Err(Rejection::new(Code::UnsupportedVersion, "unknown manifest version"));
         }
         if self.title.len() > 200 || self.title.contains(char::is_control) {

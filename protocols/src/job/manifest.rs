@@ -85,7 +85,7 @@ pub struct ThresholdSpec {
 /// All that is fixed before round 0.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// [`MANIFEST_VERSION`].
+    /// [`MANIFEST_VERSION`], or 3 in a vertical job of the second edition.
     pub version: u16,
     /// Tenant of the deployment.
     pub tenant: Name,

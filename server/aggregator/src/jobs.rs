@@ -14,7 +14,9 @@ use quorate_client::api::{
 use quorate_client::internal::{JobDraft, Services};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
+use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::wire::encode;
 use quorate_runtime::caller::Subject;
 use quorate_runtime::clock::{now_ms, os_rng};
 use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
@@ -39,10 +41,21 @@ pub(crate) async fn create(
     Extension(asker): Extension<Asker>,
     Query(CreateQuery { earlier_job, earlier_model }): Query<CreateQuery>,
     body: Bytes,
-) -> Answer<(StatusCode, Json<JobCreated>)> {
+) -> Answer<(StatusCode, Json<CreatedJob>)> {
     let earlier = earlier_job.zip(earlier_model).map(|(job, model)| EarlierModel { job, model });
-    let job = create_job(&aggregator, &principal, &asker, from_json(&body)?, earlier).await?;
-    Ok((StatusCode::CREATED, Json(JobCreated { job: job.into() })))
+    let manifest = create_job(&aggregator, &principal, &asker, from_json(&body)?, earlier).await?;
+    let created = JobCreated { job: manifest.hash().into() };
+    let manifest = manifest.has_second_vertical_edition().then(|| hex::encode(encode(&manifest)));
+    Ok((StatusCode::CREATED, Json(CreatedJob { created, manifest })))
+}
+
+/// A new job. A vertical one of the second edition comes with its manifest, so that its creator can check the alignment.
+#[derive(Serialize)]
+pub(crate) struct CreatedJob {
+    #[serde(flatten)]
+    created: JobCreated,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    manifest: Option<String>,
 }
 
 /// Makes a job and begins it. Its creator may name the `earlier` model that its training continues from.
@@ -52,7 +65,7 @@ pub(super) async fn create_job(
     asker: &Asker,
     draft: JobDraft,
     earlier: Option<EarlierModel>,
-) -> Answer<Hash> {
+) -> Answer<Manifest> {
     let mut salt = [0; 16];
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
@@ -73,9 +86,9 @@ pub(super) async fn create_job(
         let record = serde_json::to_vec(&earlier).map_err(|error| Problem::internal(&error))?;
         lease = lease.put_record(EARLIER_MODEL, &job.to_string(), record);
     }
-    kind.create(aggregator, manifest, directory::own(lease, &job, principal)).await?;
+    kind.create(aggregator, manifest.clone(), directory::own(lease, &job, principal)).await?;
     aggregator.start(job, kind);
-    Ok(job)
+    Ok(manifest)
 }
 
 /// A selection of jobs.

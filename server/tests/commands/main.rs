@@ -19,6 +19,7 @@ mod console;
 mod crash;
 mod decisions;
 mod demo;
+mod every_model;
 mod external;
 mod files;
 mod glibc;

@@ -121,13 +121,18 @@ fn copy_examples() -> Testbed {
 }
 
 /// The tests' seed gives the roles and the training in the clear the same lists and the same noise.
-fn check_printed_figure(flags: &str) {
+fn check_printed_figure(flags: &str) -> [f64; 2] {
     let (world, banks) = (copy_examples(), "bank1.csv bank2.csv bank3.csv");
     let train = |file: &str, share: f64| {
-        let printed = world.run(&format!(
-            "train --payments {file} {banks} {flags} --validation-fraction {share} --json"
-        ));
-        serde_json::from_str::<Value>(&printed).unwrap()
+        let line =
+            format!("train --payments {file} {banks} {flags} --validation-fraction {share} --json");
+        let done = world
+            .command(&line)
+            .env(quorate_tests::testbed::NOISE_SEED, "layout-1")
+            .output()
+            .unwrap();
+        assert!(done.status.success(), "{done:?}");
+        serde_json::from_slice::<Value>(&done.stdout).unwrap()
     };
     let (summary, all) = (train("network.csv", 0.5), read(&world, "network.csv"));
     let matched = &summary["accounts_matched"]["bank2"];
@@ -143,20 +148,20 @@ fn check_printed_figure(flags: &str) {
     train("old.csv", 0.0);
     let scores = world.run(&format!("predict model.json later.csv {banks}"));
     let labels = Vec::from_iter(lines[1001..].iter().map(|line| line.ends_with('1')));
-    let figures = [("joint", 2), ("own", 3)].map(|(model, column)| {
+    [("joint", 2), ("own", 3)].map(|(model, column)| {
         let scores = Vec::from_iter(
             list_cells(&scores).iter().map(|cells| cells[column].parse::<f64>().unwrap()),
         );
         let found = quorate_client::learn::metrics::average_precision(&scores, &labels);
         assert_eq!(summary["banks"][0]["comparison"][model]["average_precision"], found, "{model}");
         found
-    });
-    assert!(figures[0] > figures[1] + 0.05, "{figures:?}");
+    })
 }
 
 #[test]
 fn the_printed_figure_is_that_of_the_roles_model_on_the_same_rows() {
-    check_printed_figure("--rounds 20");
+    let [joint, own] = check_printed_figure("--rounds 20");
+    assert!(joint > own + 0.05, "{joint} {own}");
 }
 
 #[test]

@@ -40,13 +40,16 @@ fn two_commands_turn_three_tables_into_scores() {
             .map(|figure| figure.parse().unwrap())
             .collect()
     };
-    assert_eq!([promised, &printed].map(|text| read_figures(text).len()), [18; 2], "{printed}");
+    assert_eq!([promised, &printed].map(|text| read_figures(text).len()), [24; 2], "{printed}");
     for (found, promised) in read_figures(&printed).into_iter().zip(read_figures(promised)) {
         assert!((found - promised).abs() < 0.15, "{printed}");
     }
     // A bank's third figure is its own average precision, and the fourth that of the joint model.
-    let gains = read_figures(&printed).chunks(6).filter(|bank| bank[3] > bank[2]).count();
-    assert!(gains >= 2, "{printed}");
+    let gains = read_figures(&printed).chunks(8).filter(|bank| bank[3] > bank[2]).count();
+    assert!(
+        gains == 3 && said.contains("better for bank-1-may, bank-2-may, bank-3-may, all together."),
+        "{printed}{said}"
+    );
     for (text, count) in [(promised, 1), (&printed, 3)] {
         let (_, alerts) = text.split_once("\nline,id,class,1,reasons\n").expect(text);
         let is_alert = |line: &&str| line.contains(",1,0.") && line.contains(" (value ");

@@ -129,7 +129,7 @@ fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
         );
     }
     let (printed, said) = folder.run(&format!("{TABLES} --target fraud --rounds 2 --epsilon 3"), 0);
-    assert_eq!(printed.lines().count(), 5, "{printed}");
+    assert_eq!(printed.lines().count(), 6, "{printed}");
     let place = |words| said.find(words).unwrap_or_else(|| panic!("{words}: {said}"));
     let order =
         ["plan: 3 banks train 2 private trees", "rows of the rarer class", "training the model"]

@@ -12,7 +12,7 @@ use super::test_program;
 const FIRMS: [&str; 3] = ["lender", "bureau", "network"];
 const LATER: &str = "network-june.csv lender-june.csv bureau-june.csv";
 
-fn copy_examples() -> Testbed {
+pub(super) fn copy_examples() -> Testbed {
     let world = Testbed::new(test_program());
     for entry in Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples").read_dir().unwrap()
     {
@@ -78,14 +78,19 @@ fn both_vertical_models_give_every_later_row_a_score_or_a_reason() {
         let new = read(&world, "lender-june.csv");
         world.write("lender-june.csv", &format!("{new}c2500,119,5\n,50,50\nstranger,50,50\n"));
         let scores = world.run(&format!("predict model.json {LATER}"));
-        assert_eq!(scores.lines().next(), Some("line,id,1,note"));
+        assert_eq!(
+            scores.lines().next(),
+            Some(if has_trees { "line,id,1,note" } else { "line,id,1,note,linear" })
+        );
         let lines = list_cells(&scores);
         assert_eq!(lines.len(), 43);
-        assert!(lines.iter().all(|line| line[2].is_empty() != (has_trees || line[3].is_empty())));
+        assert!(
+            lines.iter().all(|line| !line[2].is_empty()
+                && (has_trees || line[4].is_empty() != line[3].is_empty()))
+        );
         assert!(lines[40][3].is_empty() && lines[40][2] != lines[0][2], "{scores}");
-        let alone = if has_trees { "alone: " } else { "" };
         let notes = ["the row has no identifier", "bureau lacks this identifier"];
-        assert_eq!([lines[41][3], lines[42][3]], notes.map(|note| format!("{alone}{note}")));
+        assert_eq!([lines[41][3], lines[42][3]], notes.map(|note| format!("alone: {note}")));
         assert_says(&world.fail("predict model.json lender-june.csv"), &["each of its 3 parties"]);
     }
 }
@@ -167,6 +172,13 @@ fn a_scoring_job_repeats_the_scores_of_its_training_after_a_restart_and_a_late_c
             }
             ["lender", "network"].into_iter().for_each(|name| world.ends(name));
             let scores = read(world, "scores.csv");
+            let rows = Vec::from_iter(
+                list_cells(&scores).iter().map(|cells| cells[0].parse::<u32>().unwrap()),
+            );
+            assert!(
+                rows.is_sorted() && (rows.len() == 41) == model.starts_with("logistic"),
+                "{scores}"
+            );
             let scores = list_cells(&scores)
                 .into_iter()
                 .map(|cells| (cells[2].to_owned(), cells[1].to_owned()));
@@ -180,7 +192,7 @@ fn a_scoring_job_repeats_the_scores_of_its_training_after_a_restart_and_a_late_c
         );
         let trained = run_job(&mut world, &training, "", model.starts_with("boost"));
         assert!(trained.0.len() > 30 && trained.0["c2500"].len() == 2, "{trained:?}");
-        assert_says(&world.log("lender"), &["of 41 rows without a label have no score"]);
+        assert_says(&world.log("lender"), &["of 41 rows without a label have no joint score"]);
 
         world.kill_all();
         ["auth", "agg"].iter().for_each(|store| wait_for_unlock(&world.path(store)));

@@ -65,7 +65,8 @@ impl Question {
             return Ok(Err(Rejection::new(Code::BudgetSpent, LIMIT_REACHED)));
         }
         let answer = encrypt_classes(&self.key, book, self.header, &self.rows)?;
-        let accounts = Vec::from_iter(self.rows.iter().map(|row| job.rules.identify_account(&row.account)));
+        let accounts =
+            Vec::from_iter(self.rows.iter().map(|row| job.rules.identify_account(&row.account)));
         let stored = encode(&(Some(asked), &answer, count));
         Ok(job.save(&record, stored, &accounts).await?.map(|()| answer))
     }
@@ -83,7 +84,11 @@ pub(super) async fn run(
     loop {
         let letter = match job.receive(job.patience()).await? {
             Arrival::Ended(outcome) => {
-                asked.count().list_warnings().iter().for_each(|doubt| progress.say("warning", doubt));
+                asked
+                    .count()
+                    .list_warnings()
+                    .iter()
+                    .for_each(|doubt| progress.say("warning", doubt));
                 return Ok(job.end(&outcome).await?);
             }
             Arrival::Letter(from, bytes) if from == network => decode::<Letter>(&bytes).ok(),
@@ -94,7 +99,11 @@ pub(super) async fn run(
         };
         let answer = match Question::check(job.id(), &holder, &offer, &ask) {
             Ok(question) => {
-                let side = if question.header.detail == side_byte(Side::Ordering) { Side::Ordering } else { Side::Beneficiary };
+                let side = if question.header.detail == side_byte(Side::Ordering) {
+                    Side::Ordering
+                } else {
+                    Side::Beneficiary
+                };
                 question.rows.iter().for_each(|row| asked.add(book, side, &row.account, &row.name));
                 question.answer(&job, book, hash_parts("quorate/tfhe-ask/1", &[&ask])).await?
             }

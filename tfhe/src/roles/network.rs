@@ -144,7 +144,9 @@ impl LabelRun<'_> {
         let mut id = [0; 16];
         os_rng().fill_bytes(&mut id);
         let (offer, network) = self.fetch_key(id).await?;
-        let accounts = Vec::from_iter(rows.iter().flat_map(|(payment, _)| name_accounts(payment, self.job.rules)));
+        let accounts = Vec::from_iter(
+            rows.iter().flat_map(|(payment, _)| name_accounts(payment, self.job.rules)),
+        );
         self.job.save("asked", id.to_vec(), &accounts).await??;
         let side = |bank: &str, account: &str, name: &str| RowSide {
             bank: (0..)
@@ -242,7 +244,8 @@ pub(super) async fn run(
         }
     }
     let holder = job.spec().find_key_holder().context("no key holder")?.clone();
-    let absent = job.spec().banks.iter().filter(|bank| job.find_keys(bank).is_err()).cloned().collect();
+    let absent =
+        job.spec().banks.iter().filter(|bank| job.find_keys(bank).is_err()).cloned().collect();
     let mut run = LabelRun { job, holder, absent };
     let batches = rows.chunks(LABELS_PER_KEY).zip(open.chunks_mut(LABELS_PER_KEY));
     for (number, (batch, lines)) in batches.enumerate() {

@@ -20,7 +20,7 @@ pub(crate) struct LocalRun<'a> {
 
 impl Dossier {
     pub(crate) fn add_local_run(&mut self, run: LocalRun<'_>) {
-        let LocalRun { caveat, gains, validation, contributions } = run;
+        let LocalRun { caveat, mut gains, validation, contributions } = run;
         let source = if validation.is_some() {
             "a second training with the same settings"
         } else {
@@ -28,13 +28,11 @@ impl Dossier {
         };
         let mut part = ClaimSection::new("Training on one machine");
         part.stated("Protection", caveat, ITSELF);
-        if !gains.rows.is_empty() {
-            let title = format!("{}, from {source}", GainTable::TITLE);
-            part.table(&title, ClaimSupport::Stated, &gains.header, gains.rows);
-        }
+        let has_quality = !gains.rows.is_empty() || validation.is_some();
         let plots = self.plots.get_or_insert_default();
-        (plots.measure, plots.banks) = (gains.measure, gains.pairs);
-        plots.verdict = gains.sentences.join(" ");
+        (plots.measure, plots.banks) = (gains.measure, gains.pairs.clone());
+        gains.notes.push(format!("The figures come from {source}."));
+        self.gains = Some(gains);
         if !contributions.is_empty() {
             (plots.importance, plots.counts_contributions) = (contributions, true);
         }
@@ -44,7 +42,7 @@ impl Dossier {
             part.table(&title, ClaimSupport::Stated, &quality::header("data"), rows);
             plots.evaluation = Some(known.clone());
         }
-        let (mut hashes, has_quality) = (ClaimSection::new("Hashes"), !part.tables.is_empty());
+        let mut hashes = ClaimSection::new("Hashes");
         for ClaimSection { claims, .. } in &mut self.parts {
             hashes
                 .claims

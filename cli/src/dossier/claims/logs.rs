@@ -241,7 +241,12 @@ impl Dossier {
         }
         limits.unknown("A false sum from the aggregator", "only the parties can verify sums");
         parts.extend([describe_acts(&report.acts), limits]);
-        Self { title: "Verification of the services' logs".to_owned(), parts, plots: None }
+        Self {
+            title: "Verification of the services' logs".to_owned(),
+            parts,
+            plots: None,
+            gains: None,
+        }
     }
 
     /// Adds the entries of the aggregator's log that prove the results of a job.

@@ -43,6 +43,9 @@ pub(crate) struct Dossier {
     pub(super) parts: Vec<ClaimSection>,
     #[serde(skip)]
     pub(super) plots: Option<ModelPlots>,
+    /// The table with which the page of `quorate train` opens. Its claims then fold away.
+    #[serde(skip)]
+    pub(super) gains: Option<crate::train::GainTable>,
 }
 
 /// Claims about one subject.
@@ -170,7 +173,7 @@ impl Dossier {
             importance: list_gains(&training.model)?,
             ..ModelPlots::default()
         };
-        Ok(Self { title, parts, plots: Some(plots) })
+        Ok(Self { title, parts, plots: Some(plots), gains: None })
     }
 }
 

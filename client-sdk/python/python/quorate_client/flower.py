@@ -18,6 +18,8 @@ The server chooses the jobs, but none of these settings.
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
 machine, with one worker per node, and its services must accept parties without invitations, as those of `local()` do.
 
+Quorate sends no telemetry. To stop Flower's, set `FLWR_TELEMETRY_ENABLED=0` and `FLWR_DISABLE_UPDATE_CHECK=1`.
+
 The server creates a weights job and a check job, and can read the means of both. Each request takes three rounds:
 
 1. In round 2r of the check job, the banks compare the request. Only then do they run the app.
@@ -540,8 +542,9 @@ class Secure(Strategy):
     all banks. All nodes take part in every round at the same time, so a simulation needs one worker per node.
 
     The strategy, and every wrapper inside or around `Secure`, must need only the mean. `Secure` accepts FedAvg,
-    FedAvgM, FedProx, FedAdagrad, FedAdam, FedYogi and client-side fixed clipping. If your own code aggregates replies
-    or metrics, `Secure` warns. Check that the weighted mean is enough, and pass `assume_mean_only=True`.
+    FedAvgM, FedProx, FedAdagrad, FedAdam, FedYogi and client-side fixed clipping without an `accountant`.
+    `fraction_train` and `fraction_evaluate` must be 1 or 0. If your own code aggregates replies or metrics, `Secure`
+    warns. Check that the weighted mean is enough, and pass `assume_mean_only=True`.
     """
 
     def __init__(

@@ -173,6 +173,9 @@ def _is_missing(value: Any) -> bool:
 
 
 def _text(value: Any) -> str:
+    if isinstance(value, bytes | bytearray):
+        with suppress(UnicodeDecodeError):
+            return value.decode()
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 

@@ -521,7 +521,8 @@ class Vertical(JobSpec):
         if self.vertical and all(isinstance(one, Schema) for one in self.vertical.values()):
             schemas = json.dumps([(name, dict(one.fields)) for name, one in self.vertical.items()])
             return {
-                "vertical": json.loads(_core.vertical_table(schemas, self.label_holder, *chosen))
+                "vertical": json.loads(_core.vertical_table(schemas, self.label_holder, *chosen)),
+                "vertical_edition": 2,
             }
         if any(one is not None for one in chosen):
             raise ValueError("model, rounds and epsilon need schemas; set them in the table")

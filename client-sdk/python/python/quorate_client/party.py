@@ -427,7 +427,12 @@ class Job:
 
         In a job with `match_names`, which is the default of `Average`, names can be in any order. Without noise,
         different names or shapes raise `ValueError`. In other jobs, all parties must use the same order, and a
-        difference is detected only if `dim` leaves four values unused.
+        difference is detected only if `dim` leaves four values unused. If one party uses the command line, every party
+        must pass one flat array. Inputs that would lose names or values raise `TypeError`, such as structured or masked
+        arrays, xarray objects and lazy frames.
+
+        A PyTorch model's buffers count towards `dim` and `clip` if you pass them. `state_dict()` includes all frozen
+        weights and buffers, and fails on a causal mask that holds `-inf`.
         """
         self._check("average")
         own, rebuild = flatten(values, self.matches_names)
@@ -587,6 +592,11 @@ class Job:
         """Trains a built-in model on a frame with the other parties, until the job ends.
 
         A repeated call returns the stored model. To train on other rows, create a new job.
+
+        For a Spark frame, `work` is a path or a `pyarrow.fs` URI. The default is `spark.checkpoint.dir`, which without
+        a scheme is on the cluster's file system, or with Spark Connect a shared path. Each call encrypts its files with
+        a new key. If the table exceeds `max_rows`, or the job sets `validation_date`, the driver needs up to 32 bytes
+        per row.
         """
         self._check("fit")
         left = self._take_part(data, schema, lose, None, work=work)
@@ -608,7 +618,12 @@ class Job:
         found = left["scores"]
         values = np.array([value for _, value in found], dtype=np.float64)
         rows = np.array([row for row, _ in found], dtype=np.int64)
-        return Part(left["model"], Scores(rows, values, []), left.get("reasons"))
+        linear = alone = None
+        if left.get("linear") is not None:
+            linear = Scores(rows, np.array(left["linear"], dtype=np.float64).reshape(-1, 1), [])
+            lone = np.array(left["alone"], dtype=np.float64).reshape(-1, 2)
+            alone = Scores(lone[:, 0].astype(np.int64), lone[:, 1:], [])
+        return Part(left["model"], Scores(rows, values, []), left.get("reasons"), linear, alone)
 
     def payments(
         self,

@@ -647,6 +647,10 @@ class Part:
     #: Shapley values of boosted trees: `rows` from 0, `features`, and for each row `values` that
     #: end with the base value.
     reasons: dict[str, Any] | None = None
+    #: If a linear model ends in a last model: the plain scores of the same rows.
+    linear: Scores | None = None
+    #: If it does: the rows without a label that a partner lacks, as the label holder's own trees score them.
+    alone: Scores | None = None
 
     def to_xgboost(self, *, last_model: bool = False) -> Any:
         """Returns this party's boosted trees as an `xgboost.Booster`, or the label holder's last model."""

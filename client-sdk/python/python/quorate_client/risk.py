@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
+from . import _core
 from .frames import to_frame
 from .jobs import JobSpec
 from .schema import _schema_file
@@ -32,6 +33,9 @@ if TYPE_CHECKING:
 
 #: What one fraud adds to its cell. Noise consists of integers, so it needs a finer unit than a fraud.
 UNIT = 1024
+
+#: The `max_abs` of a job whose keys match by the common rule. Jobs of 0.7.0 have one less.
+_MAX_ABS = (UNIT << 24) + 1
 
 Times = npt.NDArray[np.datetime64]
 
@@ -58,7 +62,7 @@ class RiskTable(JobSpec):
     """The frauds of all parties in one period, counted by a key with differential privacy.
 
     Args:
-        key: Column by which frauds are counted. All parties must write its values alike.
+        key: Column by which frauds are counted. Case and the format of a number do not count.
         period: A month (`2026-03`), an ISO week (`2026-w10`) or a day (`2026-03-02`), in UTC.
         label_days: Days after the end of the period on which its labels are taken.
         epsilon: What the job spends of the budget of the data set that is named like the period.
@@ -82,7 +86,7 @@ class RiskTable(JobSpec):
         return {
             "format": 2,
             "title": _make_title(self.key, self.period, self.label_days),
-            "sum": {"dim": self.cells, "rounds": 1, "max_abs": UNIT << 24},
+            "sum": {"dim": self.cells, "rounds": 1, "max_abs": _MAX_ABS},
             "privacy": {"epsilon": self.epsilon, "data_set": self.period, "clip": UNIT},
         }
 
@@ -101,6 +105,8 @@ class RiskCounts:
     label_days: int
     #: The frauds of all parties in each cell, with noise.
     cells: npt.NDArray[np.float64]
+    #: 2 if its keys match as identifiers do, and 1 if they match as in 0.7.0.
+    matching: int = 1
 
     @property
     def known(self) -> np.datetime64:
@@ -119,8 +125,12 @@ class RiskCounts:
         return cls(**fields | {"cells": np.array(fields["cells"], dtype=np.float64)})
 
 
-def _spell_key(cell: str | None) -> str | None:
-    """Returns a key in the spelling that all parties hash, or `None` if it is missing."""
+def _spell_keys(column: str, cells: list[str | None], matching: int) -> list[str | None]:
+    """Returns the keys in the spelling that all parties hash, with `None` for a missing one."""
+    return _core.identify_keys(column, cells) if matching > 1 else list(map(_spell_as_before, cells))
+
+
+def _spell_as_before(cell: str | None) -> str | None:
     text = (cell or "").casefold()
     # One party's reader may take 007 for a number, while another keeps the text or writes 7.0.
     whole = re.fullmatch(r"0*([0-9]+?)(\.0+)?", text)
@@ -139,12 +149,12 @@ def _read_columns(
     with _schema_file(schema) as own:
         (keys, *texts), stamps = to_frame(data).read_columns(own, [key, *labels], times)
     moments = [np.array(column, dtype=np.int64).view("datetime64[us]") for column in stamps]
-    return [_spell_key(cell) for cell in keys], texts, moments
+    return keys, texts, moments
 
 
 def _find_frauds(labels: list[str | None], target: str, positive: Any) -> npt.NDArray[np.bool_]:
     def spell(label: str | None) -> str | None:
-        text = _spell_key(label)
+        (text,) = _core.identify_keys(target, [label])
         return {"true": "1", "false": "0"}.get(text or "", text)
 
     spelled, wanted = {label: spell(label) for label in set(labels)}, spell(str(positive))
@@ -192,7 +202,9 @@ def count_risk(
     """Takes part in a `RiskTable` job with the frauds of one period, and returns the counts of all parties.
 
     One row changes one cell by what the job's noise hides, whoever created the job. The call charges the budget of the
-    data set that is named like the period, so use periods that do not overlap.
+    data set that is named like the period, so use periods that do not overlap. That budget is at most
+    the party's usual one, and counting a period again spends it again. Private trees charge it too if the party's
+    `data_set` has that name.
 
     Args:
         job: The job, from `Party.open`.
@@ -208,7 +220,9 @@ def count_risk(
     """
     (start, end), label_days = _find_bounds(period), _check_job(job, key, period)
     moments = [time] if reported is None else [time, reported]
-    spelled, (labels,), (times, *reports) = _read_columns(data, schema, key, [target], moments)
+    written, (labels,), (times, *reports) = _read_columns(data, schema, key, [target], moments)
+    matching = 2 if job.spec["max_abs"] == _MAX_ABS else 1
+    spelled = _spell_keys(key, written, matching)
     is_within = (start <= times) & (times < end)
     is_counted = _find_frauds(labels, target, positive) & is_within
     if not any(compress(labels, is_within)):
@@ -220,7 +234,7 @@ def count_risk(
     counts = np.bincount(_hash_keys(job.id, keys, cells), minlength=cells)
     job._core.charge(job.id, period)
     opened = job.sum(np.minimum(counts * unit, job.spec["max_abs"]))
-    return RiskCounts(job.id, key, period, label_days, opened.values / unit)
+    return RiskCounts(job.id, key, period, label_days, opened.values / unit, matching)
 
 
 def _find_expiries(tables: list[RiskCounts], periods: int) -> Times:
@@ -265,23 +279,26 @@ def look_up_risk(
                 f"the tables of {earlier.key} in {earlier.period} and of {later.key} in {later.period} do not fit "
                 "together; pass one table for each period, all of one key"
             )
-    spelled, _, (times,) = _read_columns(data, schema, ordered[0].key, [], [time])
+    written, _, (times,) = _read_columns(data, schema, ordered[0].key, [], [time])
     positions = dict[str | None, int]()
-    keys = np.array([positions.setdefault(key, len(positions)) for key in spelled], dtype=np.int64)
+    keys = np.array([positions.setdefault(key, len(positions)) for key in written], dtype=np.int64)
     seen = np.searchsorted(
         np.array([table.known for table in ordered], times.dtype), times, "right"
     )
-    is_known = (seen >= periods) & ~np.isnat(times) & (keys != positions.get(None, -1))
+    names = {rule: _spell_keys(ordered[0].key, list(positions), rule) for rule in {own.matching for own in ordered}}
+    has_key = np.array([name is not None for name in names[ordered[-1].matching]], dtype=bool)
+    is_known = (seen >= periods) & ~np.isnat(times) & has_key[keys]
     is_late = is_known & (times >= _find_expiries(ordered, periods)[seen - 1])
     if is_late.any():
         warnings.warn(
             f"{is_late.sum()} rows get NaN, because a period before them has no table", stacklevel=2
         )
     is_known &= ~is_late
-    found, names = np.where(is_known, 0.0, np.nan), [key or "" for key in positions]
+    found = np.where(is_known, 0.0, np.nan)
     for number, table in enumerate(ordered):
         rows = np.flatnonzero(is_known & (number < seen) & (seen <= number + periods))
         used, places = np.unique(keys[rows], return_inverse=True)
-        cells = _hash_keys(table.job, [names[key] for key in used], len(table.cells))
+        spelled = [names[table.matching][key] or "" for key in used]
+        cells = _hash_keys(table.job, spelled, len(table.cells))
         found[rows] += table.cells[cells][places]
     return found

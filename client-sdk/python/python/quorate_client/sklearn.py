@@ -95,6 +95,7 @@ class Federated(MetaEstimatorMixin, BaseEstimator):
     `job` is an `Average` job, and each of its remaining rounds is one pass. `classes` lists all labels that any bank
     has. Every bank must use the same classes, and an estimator with the same settings. The estimator must be a linear
     model or a network that classifies or regresses. The columns of a frame are matched by name.
+    With noise or `match_names=False`, nothing detects that banks passed different `classes`.
     """
 
     def __init__(

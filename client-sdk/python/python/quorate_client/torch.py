@@ -36,7 +36,8 @@ def sum_gradients(
         job: A `Sum` job with Gaussian noise for records, whose `dim` is the number of trainable values.
             `privacy.clip` is the integer norm that stands for `max_norm`; 2**20 suits every model.
         model: The model, with the same weights and buffers at all parties. It runs in evaluation mode, because batch
-            statistics and seeded dropout would let one row change the gradients of others.
+            statistics and seeded dropout would let one row change the gradients of others. `torch.func` rejects
+            checkpointing, and modules that change their own tensors.
         loss: `loss(model, row)` returns the loss of one row, and must depend on no other row.
         rows: The units that the noise hides, such as the rows of a `Dataset`. Pass all of them, or draw each one
             independently. A slice by position lets one added row displace another, which the noise does not cover.

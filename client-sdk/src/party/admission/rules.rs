@@ -1,4 +1,12 @@
 //! Lists the rules by which a party accepts a job. They use no store, no network and no row.
+//!
+//! A party that binds jobs to its schema file requires:
+//!
+//! - the file's target and classes, or its `target_range`; if the file lists only one class, the job may add a second
+//! - only the file's columns, with the same kinds unless the job is a histogram
+//! - numeric ranges that contain the file's, and are at most 2^24 times as wide
+//! - three quarters of each category's levels, or 16 if the job is at its limit of 4,096; the job may add levels, but no
+//!   intervals such as `18..30` and no second spelling of a level
 
 use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::fedv;

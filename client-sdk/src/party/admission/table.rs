@@ -1,5 +1,8 @@
 //! Applies the owner's rules that need the party's file.
 //!
+//! For sums and averages, a table is any file with a header or a `--schema`. With `--require-sealed`, `--auto-join` skips these
+//! jobs for other files too, unless their noise has the unit `party` or `--allow-job` names their kind.
+//!
 //! # Security
 //! Only the names of the columns decide before the party enters a job. Rules on rows follow
 //! afterwards, so that nobody sees how long the table takes to read.
@@ -7,7 +10,7 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use quorate_models::internal::{PaymentRules, Remark, find_scaling_fault};
+use quorate_models::internal::{KeyRule, PaymentRules, Remark, find_scaling_fault};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{ColumnRole, Schema, Workload, WorkloadKind};
@@ -23,7 +26,7 @@ use crate::party::owner_rules::OwnerRules;
 use crate::party::payments::kept::foretell;
 use crate::party::payments::rules::load_rules;
 use crate::party::records::MACHINE;
-use crate::party::{DataSource, PartyCore, PartyError, off_thread};
+use crate::party::{DataSource, PartyCore, PartyData, PartyError, off_thread};
 use crate::ports::compute;
 use crate::table::VectorFile;
 
@@ -54,6 +57,11 @@ impl<'a> TableCheck<'a> {
             (source.options, source.own) =
                 (schema.declare_zones(source.options), schema.file.own());
         }
+        if manifest.workload.has_private_trees()
+            && load_rules(&party.store, manifest).await? == PaymentRules::Earlier
+        {
+            source.options = source.options.matching(KeyRule::Earlier);
+        }
         reject_table_as_vectors(&owner, manifest, &source).await?;
         source.clone().has_columns(&party.name, manifest).await?;
         Ok(Self { party, owner, manifest, source })
@@ -71,6 +79,17 @@ impl<'a> TableCheck<'a> {
         {
             let warnings = foretell(&party.store, manifest, spec, file).await?;
             read.1.extend(warnings.into_iter().map(Remark::warning).map(TableFinding::Remark));
+        }
+        if let (JobInput::Data(PartyData::Columns(_, table)), Some(schema)) =
+            (&read.0, owner.own_schema())
+        {
+            read.1.extend(
+                schema
+                    .doubt_signs(table)
+                    .into_iter()
+                    .map(Remark::warning)
+                    .map(TableFinding::Remark),
+            );
         }
         // Without a decision, only the rows show which months pay.
         if is_new

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use quorate_crypto::merkle::Hash;
 use quorate_models::internal::{
-    ListedRows, PaymentFile, PaymentScore, PaymentsModel, PaymentsTraining, compare_scores,
-    count_unscored, find_count_sigma,
+    GainFigures, ListedRows, PaymentFile, PaymentScore, PaymentsModel, PaymentsTraining,
+    count_unscored, find_count_sigma, pair_scores,
 };
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{Manifest, Outcome};
@@ -63,7 +63,7 @@ impl RunPlan {
         let payments = Vec::from_iter(asked.iter().map(|(_, payment)| *payment));
         let excess = find_excess(store, job, spec.queries, &payments).await?;
         let mut warnings = warn_of_excess(spec, file, &excess);
-        warnings.extend(model.iter().flat_map(|model| model.list_warnings(file)));
+        warnings.extend(model.iter().flat_map(|model| model.check_input(file).warnings));
         let why = "the payment has a label and is not newer than the training";
         let old = old.into_iter().map(|(place, _)| (place, why.to_owned()));
         let excess = asked.iter().zip(excess).filter_map(|((place, _), why)| Some((*place, why?)));
@@ -204,7 +204,7 @@ pub(super) async fn run(
                 training.to_model((&rows.listed, &counted), counts, sigma).map_err(unfit)?;
             let key = locate_model(manifest, PaymentsModel::FORMAT);
             store.commit(Batch::new().put_record(FOREST_DATA, &key, encode(&model))).await?;
-            let warnings = model.list_warnings(&file).into_iter();
+            let warnings = model.check_input(&file).warnings.into_iter();
             warnings.for_each(|detail| party.report(&PartyEvent::DataNote { detail }));
             Some(Arc::new(model))
         }
@@ -240,7 +240,11 @@ pub(super) async fn run(
     network.scores.iter().for_each(|(row, score)| lines[*row].score = Some(*score));
     if !queries.is_empty() || spec.only_scores() {
         let warning = count_unscored(&lines).map(|detail| PartyEvent::DataNote { detail });
-        let gain = compare_scores(&lines).map(PartyEvent::Compared);
+        let scores = pair_scores(&lines);
+        let gain = match scores.list_figures().filter(|_| scores.has_enough()) {
+            Some(GainFigures::Classes(figures)) => Some(PartyEvent::Compared(figures)),
+            _ => None,
+        };
         warning.iter().chain(&gain).for_each(|event| run.party.report(event));
     }
     Ok(ForestEnd { outcome, model, lines, network })

@@ -1,4 +1,4 @@
-//! Remembers whether a party has joined a payments training under the current [`PaymentRules`].
+//! Remembers whether a party has joined a training of payments or of private trees under the current rules for keys.
 
 use quorate_models::internal::PaymentRules;
 use quorate_protocols::internal::ForestLedger;
@@ -14,7 +14,8 @@ fn locate(job: &Manifest) -> String {
 }
 
 fn trains(job: &Manifest) -> bool {
-    matches!(&job.workload, Workload::Payments(spec) if !spec.only_scores())
+    job.workload.has_private_trees()
+        || matches!(&job.workload, Workload::Payments(spec) if !spec.only_scores())
 }
 
 /// Returns the write for the transaction in which a party joins a job.
@@ -26,7 +27,7 @@ pub(in crate::party) fn mark_current(job: &Manifest) -> Batch {
     }
 }
 
-/// Returns the rules of a payments job. A training that an earlier version has joined keeps its own.
+/// Returns the rules of a job. A training that an earlier version has joined keeps its own.
 pub(in crate::party) async fn load_rules(
     store: &Store,
     job: &Manifest,

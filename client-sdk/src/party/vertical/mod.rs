@@ -3,8 +3,13 @@
 //! Rows are aligned first; then every look at the aggregator is handed to the machine, every change is
 //! committed before anything leaves, and what the stored machine still wants to send or to compute,
 //! [`VerticalPartyJob::requests`] says. Work that is repeated after a crash gives the same bytes.
+//!
+//! The check whether a party's score reveals one of its columns samples 20,000 rows. A linear training warns before the first
+//! batch and at the end, and a model file of trees lists such columns under `revealed`. With `selection`, a party drops columns
+//! after at least 8 batches, and keeps at least one unless it holds the labels.
 
 mod batches;
+pub(super) mod ending;
 pub(crate) mod parts;
 mod rows;
 mod service;
@@ -154,7 +159,7 @@ struct HolderBatch {
 pub(super) async fn run(
     party: &PartyCore,
     job: Hash,
-    table: Table,
+    mut table: Table,
 ) -> Result<VerticalFinished, PartyError> {
     let job = Hex32::from(job);
     let id = job.to_string();
@@ -166,6 +171,7 @@ pub(super) async fn run(
         return Err(PartyError::Config(why.to_owned()));
     }
     let manifest = Arc::clone(admitted.manifest());
+    table.match_keys(super::data::choose_key_rule(&manifest));
     let earlier = load_linear_part(party, &manifest).await?;
     let (machine, rows) = match known {
         Some(machine) => {
@@ -204,24 +210,25 @@ pub(super) async fn run(
     Ok(finished)
 }
 
-/// Returns the part with which a party has ended a linear job: that of the training, if the job only
-/// scores rows.
-pub(super) async fn find_linear_part(
+/// Returns the summed scores that a job has opened at its end, by their position in the shared order.
+async fn load_scores(
     party: &PartyCore,
-    manifest: &Manifest,
-    table: &Table,
-    finished: &VerticalFinished,
-) -> Result<LinearPart, PartyError> {
-    let VerticalFinished { rows, weights, .. } = finished;
-    match load_linear_part(party, manifest).await? {
-        Some(part) => Ok(part),
-        None => LinearPart::new(manifest, &party.name, table, rows, weights).map_err(learn),
+    job: &Hex32,
+) -> Result<BTreeMap<u32, Vec<i64>>, PartyError> {
+    let mut scores = BTreeMap::new();
+    for (_, bytes) in party.store.list_records(SCORES, &format!("{job}/")).await? {
+        let batch: Vec<(u32, Vec<i64>)> =
+            postcard::from_bytes(&bytes).map_err(|_| StoreError::BadNumber)?;
+        scores.extend(batch);
     }
+    Ok(scores)
 }
 
-/// Adds the writes that erase a job's aligned rows, ciphertexts, weights and scores.
+/// Adds the writes that erase a job's aligned rows, answers, ciphertexts, weights and scores.
 pub(super) async fn erase(store: &Store, job: &str, mut batch: Batch) -> Result<Batch, StoreError> {
-    for kind in [ROWS, WEIGHTS, CIPHERTEXT, STORED, SCORES, ORDERS, trees::OTHERS] {
+    for kind in
+        [ROWS, WEIGHTS, CIPHERTEXT, STORED, SCORES, ORDERS, trees::OTHERS, transfer::ANSWERS]
+    {
         batch = batch.del_records(kind, job);
     }
     // A machine holds a bit for each row. Its empty state still shows that the party has joined the job.
@@ -349,13 +356,11 @@ impl<'a> VerticalRun<'a> {
     }
 
     async fn finished(&self, outcome: Outcome) -> Result<VerticalFinished, PartyError> {
-        let prefix = format!("{}/", self.id);
-        let mut scores = BTreeMap::new();
-        for (_, bytes) in self.party.store.list_records(SCORES, &prefix).await? {
-            let batch: Vec<(u32, Vec<i64>)> =
-                postcard::from_bytes(&bytes).map_err(|_| StoreError::BadNumber)?;
-            scores.extend(batch);
-        }
+        let (mut scores, bits) =
+            (load_scores(self.party, &self.job).await?, self.machine.trained().unwrap_or(&[]));
+        scores.retain(|row, _| {
+            bits.get(*row as usize / 8).is_none_or(|byte| byte >> (row % 8) & 1 == 0)
+        });
         self.party.report(&PartyEvent::Finished {
             outcome: (&outcome).into(),
             rounds: u32::try_from(self.machine.done()).unwrap_or(u32::MAX),

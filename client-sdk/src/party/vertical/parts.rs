@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_models::internal::{LinearPart, VerticalPart};
+use quorate_models::internal::{LinearEnding, LinearPart, VerticalPart};
 use quorate_protocols::fedv::spec;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -23,6 +23,11 @@ pub const LINEAR_SCORES_REVEAL: &str = "in every batch, the label holder sees th
 /// Returns the key of a finished job's [`LinearPart`] among the weights. Erasing the job's rows keeps it.
 fn name_linear_part(job: &Hex32) -> String {
     format!("part/{job}")
+}
+
+/// As [`name_linear_part`], for the label holder's [`LinearEnding`].
+pub(super) fn name_ending(job: &Hex32) -> String {
+    format!("last/{job}")
 }
 
 /// Pauses a party whose scores give columns away. It only warns if its owner has consented, or if
@@ -114,13 +119,27 @@ pub(super) async fn load_linear_part(
 /// # Errors
 /// Failures of the store, or a store without that part.
 pub async fn read_stored_part(dir: &Path, job: &Hex32) -> Result<VerticalPart, PartyError> {
-    let find = async |kind: &str, key: String| {
-        let mut records = folder::records(dir, kind).await?.into_iter();
-        Ok::<_, PartyError>(records.find(|record| record.0 == key).map(|record| record.1))
-    };
+    let find = async |kind, key| find_record(dir, kind, key).await;
     match (find(PART, job.to_string()).await?, find(WEIGHTS, name_linear_part(job)).await?) {
         (Some(record), _) => Ok(VerticalPart::Trees(decode_own(&record)?)),
         (_, Some(record)) => Ok(VerticalPart::Linear(decode_own(&record)?)),
         _ => Err(refuse(format!("a party has not finished job {job}; train again"))),
     }
+}
+
+/// As [`read_stored_part`], for the last model of a linear job.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn read_stored_ending(
+    dir: &Path,
+    job: &Hex32,
+) -> Result<Option<LinearEnding>, PartyError> {
+    let record = find_record(dir, WEIGHTS, name_ending(job)).await?;
+    Ok(record.map(|record| decode_own(&record)).transpose()?)
+}
+
+async fn find_record(dir: &Path, kind: &str, key: String) -> Result<Option<Vec<u8>>, PartyError> {
+    let mut records = folder::records(dir, kind).await?.into_iter();
+    Ok(records.find(|record| record.0 == key).map(|record| record.1))
 }

@@ -48,6 +48,9 @@ const BATCHES_IN_FLIGHT: usize = 2;
 const EARLIER_METHOD: &str = "the authorities help to align the rows, which is slow and shows the aggregator how the parties' lists \
                               overlap; to avoid that, upgrade the aggregator and all parties";
 
+const NO_ALIGNMENT: &str = "this job names no alignment, so the aggregator can force the older one, which shows it how the parties' \
+                            lists overlap; ask for a job from flags, or with vertical_edition = 2 in its file";
+
 /// A party's tags in one attempt.
 struct AttemptTags {
     epoch: Hash,
@@ -75,6 +78,9 @@ pub(super) async fn align_rows(
     let mut made: Option<AttemptTags> = None;
     let (mut seen, mut sent, mut backoff) = (None, HashSet::new(), Backoff::new());
     let mut submitted: Option<Label> = None;
+    if !manifest.has_second_vertical_edition() {
+        party.report(&PartyEvent::DataNote { detail: NO_ALIGNMENT.to_owned() });
+    }
     party.ask_in(admitted).await?;
     loop {
         let shown = look(party, &job, seen, MAX_WAIT_MS).await?;
@@ -177,6 +183,13 @@ async fn make_tags(
             if look(party, &job, None, 0).await?.view.epoch.is_none_or(|open| open.hash() != epoch)
             {
                 return Ok(None);
+            }
+            if own.manifest.has_second_vertical_edition() {
+                let why = "the job aligns only by oblivious transfer, but the aggregator does not show every party's offer; ask \
+                           its operator why, and create a new job";
+                return Err(Rejection::new(Code::WrongState, why)
+                    .blaming(Culprit::Aggregator)
+                    .into());
             }
             transfer::load_record(party, &job).await?.admit_earlier_method()?;
             party.report(&PartyEvent::DataNote { detail: EARLIER_METHOD.to_owned() });

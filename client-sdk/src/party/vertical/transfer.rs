@@ -36,7 +36,7 @@ use crate::transport::{Ask, CallError};
 use crate::vectors::{bulk_info, bulk_ref};
 
 /// Kind of the records with the uploads that a party has answered, by job.
-const ANSWERS: &str = "vertical-answers";
+pub(super) const ANSWERS: &str = "vertical-answers";
 
 /// Why a party stops in an attempt.
 enum Stop {

@@ -7,6 +7,7 @@ use quorate_protocols::workload::{
 
 use super::super::LearnError;
 use super::super::boost::{Ensemble, trees};
+use super::super::choice::regression::list_losses;
 use super::super::data::Dataset;
 use super::super::model_file::leanings;
 use super::super::plaintext_reference::{alone, train_alone_until};
@@ -44,6 +45,8 @@ pub(super) struct Measured {
     /// The trees of each output that the party has trained.
     pub(super) own_trees: u32,
     pub(super) figures: CandidateFigures,
+    /// The loss of each validation row.
+    pub(super) losses: Vec<f64>,
 }
 
 pub(super) struct Trainer<'a> {
@@ -134,6 +137,7 @@ impl Trainer<'_> {
             ensemble,
             own_trees,
             figures: CandidateFigures::measure(&workload, &scores, rows)?,
+            losses: list_losses(&workload, &scores, rows)?,
         })
     }
 }

@@ -1,4 +1,8 @@
 //! Adapts a joint model of boosted trees to one party's table, with all its columns. Nothing is sent.
+//!
+//! Log loss decides between the candidates, or RMSE for a numeric target. A table without dates and customers is judged on the
+//! rows that the joint training held out. Every further column becomes an input, as the party's schema declares it or as
+//! inference reads it.
 
 mod candidates;
 mod doubts;

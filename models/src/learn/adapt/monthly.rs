@@ -1,8 +1,10 @@
 //! Chooses a bank's model for a month among the old, the joint, the adapted and its own.
 //!
 //! The new joint model has seen the whole export, so no row can judge it. Last month's joint model
-//! therefore stands in for it, and the month's own rows judge each way of building a model. The best
+//! therefore stands in for it, and the month's own rows judge each way of building a model. The chosen
 //! way is then repeated with the new joint model and all rows.
+//!
+//! The candidates train on the window's earlier months. In an export of one month, the newest 30 % of the rows judge them.
 //!
 //! # Security
 //! The choice follows the job, and sends nothing. So it spends no budget, and keeps no row from the job.
@@ -88,7 +90,9 @@ impl MonthlyModels<'_> {
         };
         let (stand_in, seen) =
             self.earlier.filter(fits).map_or((joint, Seen::Perhaps), |own| (own, Seen::StandInNot));
-        let (found, report) = adapter.compare(stand_in, &Contest::new(all, &split, seen), tell)?;
+        let (found, mut report) =
+            adapter.compare(stand_in, &Contest::new(all, &split, seen), tell)?;
+        report.prefer_average(&found);
         Ok(Compared { adapter, found, report, validation: split.validation })
     }
 

@@ -92,7 +92,7 @@ fn a_bank_leaves_private_trees_that_lose_to_its_own() {
 
 fn check_twelve_months(epsilon: Option<f64>) {
     let (chosen, fixed) = compare_choices(0..3, 12, Training { epsilon, trees: None });
-    assert!(fixed.iter().all(|fixed| chosen >= fixed - 0.02));
+    assert!(fixed.iter().all(|fixed| chosen >= fixed - 0.02) && chosen >= fixed[3] - 0.003);
 }
 
 #[test]

@@ -7,6 +7,7 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
+use super::super::choice::regression::is_significant;
 use super::super::compare::{ModelQuality, measure_rmse};
 use super::super::data::Dataset;
 use super::candidates::Measured;
@@ -116,6 +117,9 @@ pub struct AdaptReport {
     pub(super) unseen: bool,
     #[serde(skip)]
     seen: Seen,
+    /// Whether the average is kept unless another candidate is clearly better.
+    #[serde(skip)]
+    prefers_average: bool,
     /// How the validation rows were chosen.
     pub(super) rows_chosen: String,
     /// Why the model in use stays.
@@ -145,10 +149,28 @@ impl AdaptReport {
             positives: count_cases(&contest.validation, spec),
             unseen: contest.seen != Seen::Perhaps,
             seen: contest.seen,
+            prefers_average: false,
             rows_chosen: contest.choice.clone(),
             objection: None,
             candidates,
         }
+    }
+
+    /// Keeps the average, unless another candidate beats it beyond chance. On a month's few cases, the lowest loss is mostly
+    /// luck. Rows that the joint model may have seen flatter all candidates but the own trees.
+    pub(super) fn prefer_average(&mut self, found: &[Measured; 4]) {
+        let is_clear = |other: &Candidate| {
+            let pairs = found[Candidate::Average as usize]
+                .losses
+                .iter()
+                .zip(&found[*other as usize].losses);
+            let gaps = Vec::from_iter(pairs.map(|(average, other)| average - other));
+            (self.seen != Seen::Perhaps || *other == Candidate::Own) && is_significant(&gaps, 0.0)
+        };
+        let loss = |candidate: &Candidate| found[*candidate as usize].figures.loss();
+        let best =
+            Candidate::ALL.into_iter().filter(is_clear).min_by(|a, b| loss(a).total_cmp(&loss(b)));
+        (self.kept, self.prefers_average) = (best.unwrap_or(Candidate::Average), true);
     }
 
     /// Adds the model in use. It stays if there is an `objection` to the best other candidate.
@@ -197,7 +219,14 @@ impl fmt::Display for AdaptReport {
                 } else {
                     ""
                 };
-                write!(f, "\nKept for the lowest {measure}: {}{old}", self.kept)
+                let why = match (self.prefers_average, self.kept) {
+                    (true, Candidate::Average) => {
+                        format!("because no other has a clearly lower {measure}")
+                    }
+                    (true, _) => format!("for a clearly lower {measure} than the average's"),
+                    (false, _) => format!("for the lowest {measure}"),
+                };
+                write!(f, "\nKept {why}: {}{old}", self.kept)
             }
         }
     }

@@ -1,4 +1,7 @@
 //! Implements the list of a party's own rows that a model exposes. The party computes it alone, and no sum contains it.
+//!
+//! Reference models train on a third of the party's validation rows. The list has the training rows that the joint model fits
+//! better than they do, and comes with the number that chance alone would put on it.
 
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::workload::{AuditSpec, AuditedTraining, Workload};

@@ -1,5 +1,9 @@
 //! Implements the covers of sealed trees: the weights by which Shapley values average over the two sides of a split.
 //!
+//! A leaf's cover is the party's count plus 1, and 1 without a covers file. A sealed model stores no gains either, and noise
+//! decides many of its splits, so its card and dossier rank no columns. `quorate model evaluate` and the page of
+//! `quorate train` rank them by their contributions on 400 of the party's rows, half of them positive.
+//!
 //! # Security
 //! A sealed job opens no sums over a node, so each party counts its own rows. These counts must stay with the party. They
 //! therefore never enter a [`ModelFile`], which manifests of later jobs carry to the aggregator.

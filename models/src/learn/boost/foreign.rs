@@ -1,4 +1,6 @@
 //! Trees that XGBoost has trained, read from its JSON files.
+//!
+//! Such trees get booleans as 1 and 0, and a spreadsheet's `5 %` as the stored 0.05.
 
 use std::path::Path;
 

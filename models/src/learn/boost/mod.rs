@@ -1,4 +1,11 @@
 //! Boosted trees: what they say of rows, and in [`Booster`] what a party's rows add to the sums.
+//!
+//! Monotone constraints work as in XGBoost: the search skips splits in the wrong direction, and bounds the leaves on both sides
+//! of allowed splits. With `missing = "marked"`, the score of a missing value is unconstrained. With `splits = "random"`,
+//! constraints can cost more accuracy: nodes below a constrained split can split only that column, and missing values get the
+//! bounds of the numbers in their branch.
+//!
+//! Trees that grow together correct the same errors and can overshoot, so a `learning_rate` above 0.1 takes more rounds.
 
 mod block;
 mod booster;

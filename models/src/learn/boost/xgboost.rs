@@ -1,4 +1,7 @@
 //! Boosted trees as XGBoost reads them.
+//!
+//! `[`, `]` and `<` in names become `_`, a level is a feature such as `channel=web`, and a missing value is NaN. An export with
+//! a party's covers says so in its attribute `quorate_covers`. In Python, `Model(model.document)` is the model without covers.
 
 use std::collections::HashSet;
 

@@ -2,6 +2,13 @@
 //!
 //! A stolen card brings many similar frauds. If they lie on both sides of a split, a model that
 //! memorises the card wins, and fails on later rows.
+//!
+//! | the table has | validation rows |
+//! |---|---|
+//! | dates | the newest |
+//! | dates and customers | the newest rows of new customers; if most customers return, of those without an earlier case |
+//! | only customers | all rows of some customers |
+//! | neither | random ones |
 
 use std::collections::HashSet;
 

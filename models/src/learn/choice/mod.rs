@@ -1,5 +1,6 @@
 //! The comparisons that a bank makes on its own rows. Nothing here is sent.
 
+pub(crate) mod gain;
 pub(crate) mod later_rows;
 pub(crate) mod reference;
 pub(crate) mod regression;

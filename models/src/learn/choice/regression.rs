@@ -8,10 +8,22 @@
 //! of one kind memorise alike, so between these it is enough that the new one has lost most of the lead over the reference.
 //!
 //! A kind of fraud that has vanished from a model hardly moves the loss, so the cases that it has lost are counted too.
+//!
+//! A case is lost if the old model ranked it within as many alerts as there are cases, and the new one does not, at a tenth of
+//! the odds. A sixth is enough if the new odds are below twice those of an average row. For private trees and models of
+//! different kinds, the reference must find the case too.
+//!
+//! - The reference is cross-validated in folds of customers or days. It is skipped if the old model is too small to memorise
+//!   rows, and decides alone if the table lacks a column that the old model needs.
+//! - Two models are of one kind if both are sealed, or are trees with the same settings. The rule on the lead spares private
+//!   trees.
+//! - The models are compared on the table, and again on its newest fifth. If the trainings had different settings, the
+//!   validation rows are also tested alone, to find overfitting.
+//! - The old model also stays if the table has far more positive labels than that model predicts.
 
 use std::collections::HashSet;
 
-use quorate_protocols::workload::ModelSpec;
+use quorate_protocols::workload::{ModelSpec, RealTarget, Workload};
 use serde_json::Value;
 
 use super::super::LearnError;
@@ -57,12 +69,20 @@ impl Loss {
             models.iter().filter_map(|(model, rows)| Some((model.workload.real_target()?, rows)));
         // The wider range clips less.
         if let Some((range, rows)) = ranges.max_by_key(|(range, _)| range.scale_log2) {
-            let value = |label: &u32| range.offset + range.scale() * real_value(*label);
-            return Self::Squared(rows.labels.iter().map(value).collect());
+            return Self::square(range, rows);
         }
         let mut trainings = models.iter().filter_map(|(model, _)| model.workload.train());
         let has_svm = trainings.any(|spec| matches!(spec.model, ModelSpec::Svm { .. }));
         if has_svm { Self::Error } else { Self::Log }
+    }
+
+    fn square(range: &RealTarget, rows: &Dataset) -> Self {
+        Self::Squared(
+            rows.labels
+                .iter()
+                .map(|label| range.offset + range.scale() * real_value(*label))
+                .collect(),
+        )
     }
 
     const fn name(&self) -> &'static str {
@@ -84,6 +104,17 @@ impl Loss {
         };
         scores.iter().zip(&rows.labels).enumerate().map(of_row).collect()
     }
+}
+
+/// Returns the weighted loss of each row under the `scores` of boosted trees.
+pub(in crate::learn) fn list_losses(
+    workload: &Workload,
+    scores: &[Vec<f64>],
+    rows: &Dataset,
+) -> Result<Vec<f64>, LearnError> {
+    let loss = workload.real_target().map_or(Loss::Log, |range| Loss::square(range, rows));
+    let weights = Vec::from_iter(rows.list_weights(workload.schema().ok_or(LearnError::State)?));
+    Ok(weigh(loss.measure(scores, rows), &weights))
 }
 
 /// Returns the losses of rows times their weights, which are scaled to a mean of 1.
@@ -289,7 +320,7 @@ fn has_reversed_labels(
 }
 
 /// Returns whether the sum of paired differences is above zero by more than chance and `allowance` explain.
-fn is_significant(gaps: &[f64], allowance: f64) -> bool {
+pub(in crate::learn) fn is_significant(gaps: &[f64], allowance: f64) -> bool {
     let sum: f64 = gaps.iter().sum();
     let mean = sum / gaps.len() as f64;
     let squares: f64 = gaps.iter().map(|gap| (gap - mean).powi(2)).sum();

@@ -1,7 +1,9 @@
 //! Measures what each bank of `quorate train` gains: trains again without its newest rows, in this process.
 //!
-//! The trial adds the noise that the servers would add. Its model is discarded, so its keys need not be secret, and
+//! The trial adds the noise that the servers or the parties would add. Its model is discarded, so its keys need not be secret, and
 //! its split spends no budget.
+//!
+//! The trial leaves out 20 % of the rows. It is skipped if the job's own validation is as good.
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, hash_parts};
@@ -9,15 +11,17 @@ use quorate_crypto::sum::Label;
 use quorate_protocols::job::{Manifest, Privacy};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::OpenedSum;
+use quorate_protocols::policy::noise::{add_share, round_scale, word_room};
 use quorate_protocols::sealed::checked::PROTOCOL_ID;
 use quorate_protocols::sealed::open_in_clear;
 use quorate_protocols::workload::{BoostSpec, JobTerms, ModelSpec, Workload};
+use rand_chacha::ChaCha20Rng;
+use rand_core::SeedableRng as _;
 
 use super::super::LearnError;
 use super::super::blocks::RowBlocks;
 use super::super::compare::{
-    JointAndOwn, JointAndOwnErrors, LEAST_ROWS, ModelQuality, compare_classes, compare_numbers,
-    make_own_training, measure_rmse,
+    LEAST_ROWS, ModelQuality, make_own_training, measure_rmse, pair_scores,
 };
 use super::super::data::Dataset;
 use super::super::fit::FittedBlocks;
@@ -26,6 +30,7 @@ use super::super::learner::{HeldOutParts, Model, RoundInput, contribute_blocks, 
 use super::super::model_file::leanings;
 use super::super::reasons::{RANKED_ROWS, sample_ranked_rows};
 use super::super::table_read::read_all_rows;
+use super::gain::PairedScores;
 use super::later_rows::{OwnSplit, RowKeys};
 use crate::table::Table;
 
@@ -42,12 +47,8 @@ pub struct TrialBank {
     pub counts: (usize, Option<usize>),
     /// A few of all its rows.
     sample: Dataset,
-}
-
-/// The joint model of a trial beside a bank's own, if the bank has enough validation rows.
-pub struct TrialGain {
-    pub classes: Option<JointAndOwn>,
-    pub errors: Option<JointAndOwnErrors>,
+    /// Its rows as the job has them, if that holds some out.
+    whole: Option<Dataset>,
 }
 
 impl TrialBank {
@@ -71,10 +72,26 @@ impl TrialBank {
         let (counts, validation) = ((rows.count(), cases), rows.select(&validation));
         let sample = sample_ranked_rows(&rows, is_binary, RANKED_ROWS);
         drop(rows);
+        let read_whole = || {
+            FittedBlocks::of_job(&table, job, name)?
+                .rows
+                .sample()
+                .map(|rows| rows.counted().into_owned())
+        };
+        let whole = job.workload.holds_out().then(read_whole).transpose()?;
         table.keep_rows(training);
         let lots = hash_parts("quorate/trial-lots/1", &[name.as_bytes()]);
         let training = FittedBlocks::of_job(&table, job, name)?.rows.with_lots(&lots.0);
-        Ok(Self { name: name.to_owned(), training, validation, choice, is_ordered, counts, sample })
+        Ok(Self {
+            name: name.to_owned(),
+            training,
+            validation,
+            choice,
+            is_ordered,
+            counts,
+            sample,
+            whole,
+        })
     }
 }
 
@@ -123,16 +140,44 @@ impl Trial {
             workload.clone(),
         );
         let job = Manifest { privacy: privacy.clone(), code: self.job.code, ..plain };
+        let job = if job.noise_of_parties().is_some() { &self.job } else { &job };
         let banks =
             Vec::from_iter(self.banks.iter().map(|bank| (bank.name.as_str(), &bank.training)));
-        train_in_clear(&job, &banks, &keys)
+        train_in_clear(job, &banks, &keys)
     }
 
-    /// Returns each bank's gain, and the joint model's quality on the validation rows of all banks.
+    /// Returns whether a second training gives better figures than the rows that the job holds out.
+    #[must_use]
+    pub fn is_needed(&self) -> bool {
+        let is_better =
+            !Self::validates_by_date(&self.job) && self.banks.iter().any(|bank| bank.is_ordered);
+        !self.job.workload.holds_out() || is_better || self.job.workload.has_private_trees()
+    }
+
+    /// Returns the scores of the job's own `model` and of each bank's, on the rows that the job has held out.
+    ///
+    /// # Errors
+    /// When a training fails, or the job holds no rows out.
+    pub fn compare_trained(&self, model: &ModelState) -> Result<Vec<PairedScores>, LearnError> {
+        let Manifest { workload, code, .. } = &self.job;
+        let compare = |bank: &TrialBank| {
+            let (learner, rows) =
+                learner(workload).zip(bank.whole.as_ref()).ok_or(LearnError::State)?;
+            pair_scores(
+                workload,
+                code,
+                model,
+                &learner.apart(model, rows, &bank.name)?.ok_or(LearnError::State)?,
+            )
+        };
+        self.banks.iter().map(compare).collect()
+    }
+
+    /// Trains again. Returns each bank's scores, and the joint model's quality on the validation rows of all banks.
     ///
     /// # Errors
     /// When a training fails.
-    pub fn compare(&self) -> Result<(Vec<TrialGain>, Evaluation), LearnError> {
+    pub fn compare(&self) -> Result<(Vec<PairedScores>, Evaluation), LearnError> {
         let Manifest { workload, code, privacy, .. } = &self.job;
         let (state, mut all) = (self.train(workload, privacy)?, Dataset::empty());
         let compare = |bank: &TrialBank| {
@@ -142,14 +187,11 @@ impl Trial {
                 learner(workload).ok_or(LearnError::State)?.apart(&state, &rows, &bank.name)?;
             let seen = seen.map_or_else(|| rows.into_owned(), |parts| parts.seen);
             let (held_out, own) = (bank.validation.clone(), make_own_training(workload, &state)?);
-            let parts = HeldOutParts { seen, held_out, own };
-            let classes = compare_classes(workload, code, &state, &parts)?;
-            let errors = compare_numbers(workload, code, &state, &parts)?;
-            all.append(parts.held_out);
-            Ok(TrialGain { classes, errors })
+            all.append(held_out.clone());
+            pair_scores(workload, code, &state, &HeldOutParts { seen, held_out, own })
         };
-        let gains = self.banks.iter().map(compare).collect::<Result<_, LearnError>>()?;
-        Ok((gains, evaluate(workload, &leanings(workload, code, &state, &all)?, &all)?))
+        let scores = self.banks.iter().map(compare).collect::<Result<_, LearnError>>()?;
+        Ok((scores, evaluate(workload, &leanings(workload, code, &state, &all)?, &all)?))
     }
 
     /// Returns whether a bank's own model trains on only a sample of its rows.
@@ -160,7 +202,7 @@ impl Trial {
             .any(|bank| bank.training.sample().is_ok_and(|own| own.rows < bank.training.rows()))
     }
 
-    /// Returns each bank's average precision with sealed trees in place of private ones.
+    /// Returns the average precision of each bank, and then of all, with sealed trees in place of private ones.
     ///
     /// # Errors
     /// When the training fails.
@@ -200,13 +242,15 @@ impl Trial {
     ) -> Result<Vec<Option<f64>>, LearnError> {
         let (state, schema) =
             (self.train(workload, privacy)?, workload.schema().ok_or(LearnError::State)?);
-        let measure = |TrialBank { validation, .. }: &TrialBank| {
+        let mut all = Dataset::empty();
+        self.banks.iter().for_each(|bank| all.append(bank.validation.clone()));
+        let measure = |validation: &Dataset| {
             let scores = leanings(workload, &self.job.code, &state, validation)?;
             let cases = validation.labels.iter().filter(|label| **label == 1).count();
             let quality = ModelQuality::measure(&scores, (validation, schema));
             Ok(quality.average_precision.filter(|_| cases >= LEAST_ROWS))
         };
-        self.banks.iter().map(measure).collect()
+        self.banks.iter().map(|bank| &bank.validation).chain([&all]).map(measure).collect()
     }
 }
 
@@ -228,8 +272,19 @@ pub(crate) fn train_in_clear(
             sum.body.resize(words.len(), 0);
             sum.body.iter_mut().zip(words).for_each(|(sum, word)| *sum = sum.wrapping_add(word));
         }
+        let label = Label(hash_parts("quorate/trial/1", &[&round.to_le_bytes()]).0);
+        if let Some(noise) = job.noise_of_parties() {
+            let (parts, room, mut rng) =
+                (job.noise_divisor(), word_room(job, round), ChaCha20Rng::from_seed(label.0));
+            let scale = round_scale(workload, noise, round, parts);
+            for _ in banks {
+                add_share(noise.mechanism, scale, parts, room, &mut rng, &mut sum.body)
+                    .map_err(|why| LearnError::Data(why.to_string()))?;
+            }
+            // A sum with noise has no count of rows.
+            sum.rows = 0;
+        }
         if workload.is_sealed() {
-            let label = Label(hash_parts("quorate/trial/1", &[&round.to_le_bytes()]).0);
             let opened = open_in_clear(job, (round, label), (&state, &sum), keys.each_ref());
             sum = opened.map_err(|why| LearnError::Data(why.detail))?;
         }

@@ -2,6 +2,15 @@
 //!
 //! A change counts if it is large and no accident: the population stability index of a distribution is at least 0.1, which is
 //! the usual limit, and a chi-squared test would hardly ever find as much in two samples of the same rows.
+//!
+//! An evaluation that is split by month already compares each month with the first. A report ends with one of these lines:
+//!
+//! | last line | meaning |
+//! |---|---|
+//! | `significant changes were found` | the lines above name them |
+//! | `drift is possible` | no significant change, but at least 5 % of a categorical column is now empty or unknown |
+//! | `no significant change was found` | some check had too few rows |
+//! | `nothing has changed significantly` | every check had enough rows |
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,8 @@
 //! Whether a model treats groups of people alike: Abay et al., "Mitigating Bias in Federated Learning"
 //! (arXiv 2012.02447), section 4, by counts of right and wrong decisions.
+//!
+//! A group's impact is infinite if it has alerts and the largest group has none. JSON then leaves `impact` empty, and the group
+//! still gets a verdict. An SVM's default threshold is 0.5.
 
 use quorate_protocols::workload::EvaluateSpec;
 use serde::{Deserialize, Serialize};

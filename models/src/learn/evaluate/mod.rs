@@ -1,4 +1,8 @@
 //! How a finished model does on new rows of all parties: what a party adds, and what the sum of all tells.
+//!
+//! A party warns of training rows only if it recognises them. The result lists too few rows and unexpected values as `doubts`,
+//! and counts empty cells together with unknown levels. Its own hash is `result_hash`, or `model_hash` in JSON, where the range
+//! of a noisy evaluation is `average_precision_range`.
 
 pub mod drift;
 mod groups;

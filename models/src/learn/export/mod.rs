@@ -2,6 +2,13 @@
 //!
 //! Each kind of model describes itself once as a [`PortableModel`]: arithmetic on the columns of a table as they are. Each
 //! format writes that description, so a new kind of model needs no code per format.
+//!
+//! An export matches `WEB` and `Web` to the level `web`, but not `wEb`, and booleans in any usual spelling. `01`, `1.00` and
+//! `+1` match the level `1`: ONNX and PMML accept leading zeros up to 16 digits, trailing zeros up to 8 decimals, or up to four
+//! zeros of each kind together. A missing value is `NULL` in SQL.
+//!
+//! The key `quorate_weight` records the weight column, and `quorate_monotone` the constraints, such as `{"amount":1}`. They are
+//! in ONNX's metadata, the extensions of PMML's header, XGBoost's attributes, and a SQL comment.
 
 mod columns;
 mod onnx;

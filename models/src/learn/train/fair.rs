@@ -1,4 +1,6 @@
 //! What makes the training of a party fair: how much each row counts, or what its score costs.
+//!
+//! To find the weights, the first round counts the rows by group and class.
 
 use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::{FairBy, FairSpec};

@@ -6,11 +6,13 @@
 //! The last model therefore blends trees with and without that score. It estimates the share of the score's fit that is real
 //! by a covariance penalty (Efron 2004, "The estimation of prediction error").
 
+use std::collections::BTreeSet;
+
 use quorate_protocols::fedv::linear::{RESIDUAL_BITS, TARGET_CLIP, Targets};
 use quorate_protocols::fedv::trees::grow::estimate_tree_fit;
 use quorate_protocols::fedv::trees::leaf_sigma;
 use quorate_protocols::workload::{
-    Column, ColumnKind, RealTarget, Schema, TargetKind, VerticalSpec,
+    BoostSpec, Column, ColumnKind, DEFAULT_CODE, RealTarget, Schema, TargetKind, VerticalSpec,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -19,7 +21,10 @@ use super::TreeReasons;
 use super::blend::{BlendTrainer, TreeBlend};
 use crate::learn::LearnError;
 use crate::learn::data::{ColumnReader, Dataset, Table, real_value};
+use crate::learn::fit::readable_rows;
 use crate::learn::metrics::average_precision;
+use crate::learn::model_file::leanings;
+use crate::learn::plaintext_reference::alone;
 use crate::vertical::block::fill_targets;
 use crate::vertical::fit::explained;
 
@@ -173,18 +178,54 @@ fn divide_rows(rows: usize) -> (usize, usize) {
 }
 
 impl LastModel {
-    /// Trains on the label holder's own columns alone. The model ignores the others' score.
+    /// Trains on the label holder's own columns alone, if it has any. The model ignores the others' score.
     pub(in crate::vertical) fn train_alone(
         table: &Table,
         spec: &VerticalSpec,
         rows: &[usize],
-    ) -> Result<Self, LearnError> {
+    ) -> Result<Option<Self>, LearnError> {
+        let own = &spec.block(&spec.holder).ok_or(LearnError::State)?.columns;
+        if own.is_empty() {
+            return Ok(None);
+        }
+        let readable = BTreeSet::from_iter(readable_rows(table, own)?);
+        let rows = &Vec::from_iter(rows.iter().copied().filter(|row| readable.contains(row)));
         let (trainer, all) = prepare(table, spec, rows, &vec![0.0; rows.len()])?;
         let (seen, end) = divide_rows(rows.len());
         let [training, validation] =
             [0..seen, seen..end].map(|own| all.select(&Vec::from_iter(own)));
         let (_, shapes) = trainer.search(&training, &validation)?;
-        Ok(Self { trees: trainer.blend(vec![(1.0, trainer.train(&shapes, &all)?)]), gain: None })
+        Ok(Some(Self {
+            trees: trainer.blend(vec![(1.0, trainer.train(&shapes, &all)?)]),
+            gain: None,
+        }))
+    }
+
+    /// Trains usual trees for several classes on the label holder's rows `seen`, and returns their scores of other `rows`.
+    pub(in crate::vertical) fn score_classes_alone(
+        table: &Table,
+        spec: &VerticalSpec,
+        [seen, rows]: [&[usize]; 2],
+    ) -> Result<Vec<Vec<f64>>, LearnError> {
+        let own = &spec.block(&spec.holder).ok_or(LearnError::State)?.columns;
+        let readable = BTreeSet::from_iter(readable_rows(table, own)?);
+        let seen = Vec::from_iter(
+            seen.iter().copied().filter(|row| readable.contains(row)).take(COMPARED_ROWS),
+        );
+        let (trainer, known) = prepare(table, spec, &seen, &vec![0.0; seen.len()])?;
+        let workload = BoostSpec::default_for(trainer.schema).with_exact_defaults().into();
+        let new = read_rows(table, own, rows, &vec![0.0; rows.len()])?;
+        leanings(&workload, &DEFAULT_CODE, &alone(&workload, &DEFAULT_CODE, &known)?, &new)
+    }
+
+    /// Returns the scores of a model from [`LastModel::train_alone`].
+    pub(in crate::vertical) fn score_alone(
+        &self,
+        table: &Table,
+        columns: &[Column],
+        rows: &[usize],
+    ) -> Result<Vec<f64>, LearnError> {
+        self.score(table, columns, (rows, &vec![0.0; rows.len()]))
     }
 
     /// Trains on the labelled `rows` of the label holder's table, and on the `others`' summed score of each.
@@ -196,12 +237,22 @@ impl LastModel {
         spec: &VerticalSpec,
         (rows, others): (&[usize], &[f64]),
     ) -> Result<Self, LearnError> {
-        let own = spec.block(&spec.holder).ok_or(LearnError::State)?.columns.as_slice();
-        let (trainer, all) = prepare(table, spec, rows, others)?;
         let unit = match &spec.target_kind {
             TargetKind::Classes(_) => 1.0,
             TargetKind::Real { scale, .. } => 8.0 * *scale,
         };
+        Self::train_with(table, spec, (rows, others), estimate_leverage(spec, rows.len()) / unit)
+    }
+
+    /// As [`LastModel::train`], given how far one unit of a row's target has moved its others' score.
+    pub(in crate::vertical) fn train_with(
+        table: &Table,
+        spec: &VerticalSpec,
+        (rows, others): (&[usize], &[f64]),
+        leverage: f64,
+    ) -> Result<Self, LearnError> {
+        let own = spec.block(&spec.holder).ok_or(LearnError::State)?.columns.as_slice();
+        let (trainer, all) = prepare(table, spec, rows, others)?;
         let real = trainer.real;
         let truth = trainer.read_truth(&all);
 
@@ -210,7 +261,6 @@ impl LastModel {
         let (training, validation) = (select(0, seen), select(seen, end));
         let (joint, joint_shapes) = trainer.search(&training, &validation)?;
 
-        let leverage = estimate_leverage(spec, rows.len()) / unit;
         let weigh = |alone: &TreeBlend, data: &Dataset| -> Result<f64, LearnError> {
             let count = data.rows;
             Ok(weigh_others(&truth[..count], &alone.score(data)?, &others[..count], leverage))

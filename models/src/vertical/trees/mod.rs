@@ -1,4 +1,7 @@
 //! A party's part of boosted trees over the columns of several parties: see `docs/spec/vertical.md`.
+//!
+//! Label noise with standard deviation sigma drowns a class of fewer than sigma × 2^`depth` rows. Dither, the noise that hides
+//! scores, costs most accuracy with a rare class.
 
 mod blend;
 mod last;

@@ -135,7 +135,7 @@ impl VerticalAggregatorJob {
             );
             return self.finish(Outcome::Failed(Rejection::new(Code::BelowFloor, why)));
         }
-        if !open.align && batch_rows(spec, &open, 0).is_none() {
+        if !open.align && batch_rows(&self.charter.manifest, &open, 0).is_none() {
             // Nothing is left to score.
             return self.finish(Outcome::Done);
         }
@@ -201,11 +201,12 @@ impl VerticalAggregatorJob {
         let names = names.join(", ");
         let why = match rows {
             0 => format!(
-                "no row is common to all parties: {names} may use different formats for their identifiers"
+                "no row is common to all parties; check that {names} use the same format for identifiers, and that only the \
+                 label holder repeats any"
             ),
             _ => format!(
                 "only {rows} rows are common to all parties, but one batch requires {batch}; lower batch, or check that {names} \
-                 use the same format for identifiers"
+                 use the same format for identifiers, and that only the label holder repeats any"
             ),
         };
         Some(Rejection::new(Code::NothingCommon, why))

@@ -163,7 +163,7 @@ impl VerticalAggregatorJob {
         let Ok(spec) = spec(&self.charter.manifest) else {
             return Vec::new();
         };
-        let Some(rows) = batch_rows(spec, &epoch.open, counter) else {
+        let Some(rows) = batch_rows(&self.charter.manifest, &epoch.open, counter) else {
             return self.end_epoch(cx);
         };
         let purpose = batch_purpose(spec, &epoch.open, counter);
@@ -206,8 +206,7 @@ impl VerticalAggregatorJob {
         ))];
         let before = batch.open.hash();
         let next = fields.counter.saturating_add(1);
-        let more = spec(&self.charter.manifest)
-            .is_ok_and(|spec| batch_rows(spec, &batch.epoch.open, next).is_some());
+        let more = batch_rows(&self.charter.manifest, &batch.epoch.open, next).is_some();
         if more && (self.lacks(&batch.epoch) || self.has_returnee(&batch)) {
             // Who left while the batch was opened is not waited for in the next.
             outputs.extend(self.cut_short(cx, &BatchFields { counter: next, ..fields }, &[]));

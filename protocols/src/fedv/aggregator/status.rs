@@ -150,7 +150,10 @@ impl VerticalAggregatorJob {
         if let Some(settings) = spec.trees() {
             return trees::count_steps(settings, trained.saturating_add(scored));
         }
-        let of_epoch = trained / spec.batch.max(1);
+        let (of_epoch, scored) = (
+            trained / spec.batch.max(1),
+            self.charter.manifest.count_scored_rows((trained, scored)),
+        );
         of_epoch.saturating_mul(spec.epochs).saturating_add(scored.div_ceil(spec.batch.max(1)))
     }
 

@@ -344,7 +344,7 @@ async fn create(
         Err(error) => Err(Rejection::new(Code::Malformed, error.to_string()).into()),
     };
     Ok(match created {
-        Ok(job) => on(&format!("/console/jobs/{job}")),
+        Ok(manifest) => on(&format!("/console/jobs/{}", manifest.hash())),
         // What was written stays in the form.
         Err(problem) => {
             let text = pages::new(&principal, &file, Some(problem.detail()));

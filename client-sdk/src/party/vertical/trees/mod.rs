@@ -26,6 +26,7 @@ use crate::host::Host;
 use crate::learn::LearnError;
 use crate::learn::data::Table;
 use crate::party::admission::admit;
+use crate::party::data::choose_key_rule;
 use crate::party::{Compiled, Party, PartyCore, PartyError, PartyEvent, off_thread};
 use crate::store::Batch;
 use crate::table_memory::TableMemory;
@@ -56,7 +57,7 @@ pub struct VerticalTreesFinished {
     pub manifest: Arc<Manifest>,
     /// The party's trees, and at the label holder the last model.
     pub part: TreePart,
-    /// The common rows without a label, from 0 in the party's table. Empty unless the job is done.
+    /// The common rows without a label, from 0 and in the order of the party's table. Empty unless the job is done.
     pub scored: Vec<usize>,
     /// At the label holder: for each of `scored`, the probability of the positive class or the predicted number.
     pub scores: Vec<f64>,
@@ -90,13 +91,13 @@ impl Party {
         job: Hash,
         table: Table,
     ) -> Result<VerticalTreesFinished, PartyError> {
-        self.start_trees(job, Arc::new(table)).await
+        self.start_trees(job, table).await
     }
 
-    fn start_trees(&self, job: Hash, table: Arc<Table>) -> Compiled<'_, VerticalTreesFinished> {
+    fn start_trees(&self, job: Hash, table: Table) -> Compiled<'_, VerticalTreesFinished> {
         Box::pin(async move {
-            let running = run(&self.inner, job.into(), Arc::clone(&table));
-            let EndedTreeRun { steps, outcome, rows, earlier } =
+            let running = run(&self.inner, job.into(), table);
+            let EndedTreeRun { steps, outcome, table, rows, earlier } =
                 self.take_part(job, running).await?;
             // The last model's training time depends on the labels without noise, and a cosignature would publish that time.
             Box::pin(finish(&steps, outcome, (table, rows), earlier)).await
@@ -201,6 +202,7 @@ async fn prepare(
 struct EndedTreeRun<'a> {
     steps: TreeRun<'a>,
     outcome: Outcome,
+    table: Arc<Table>,
     /// The aligned rows, by their position in the party's table.
     rows: Vec<u32>,
     /// In a scoring job, this party's part of the training.
@@ -210,12 +212,14 @@ struct EndedTreeRun<'a> {
 async fn run(
     party: &PartyCore,
     job: Hex32,
-    table: Arc<Table>,
+    mut table: Table,
 ) -> Result<EndedTreeRun<'_>, PartyError> {
     let id = job.to_string();
     party.check_not_erased(&job).await?;
     let known = Host::<TreePartyJob>::load(&party.store, TREE_MACHINE, &id).await?;
     let admitted = admit(party, job, known.as_ref().map(|machine| machine.manifest())).await?;
+    table.match_keys(choose_key_rule(admitted.manifest()));
+    let table = Arc::new(table);
     let (machine, worker, rows, earlier) = match known {
         Some(machine) => {
             let rows = load::<Vec<u32>>(party, ROWS, &id).await?.unwrap_or_default();
@@ -260,7 +264,7 @@ async fn run(
     };
     let mut steps = TreeRun::new(party, admitted, machine, worker);
     let outcome = steps.until_end().await?;
-    Ok(EndedTreeRun { steps, outcome, rows, earlier })
+    Ok(EndedTreeRun { steps, outcome, table, rows, earlier })
 }
 
 /// Returns the columns of a passive party that its scores give away.
@@ -354,6 +358,7 @@ fn score(
 ) -> Result<VerticalTreesFinished, LearnError> {
     let own_rows = unlabelled.iter().filter_map(|place| rows.get(*place as usize));
     finished.scored = own_rows.map(|row| *row as usize).collect();
+    finished.scored.sort_unstable();
     let part = &mut finished.part;
     if part.party != part.spec.holder {
         return Ok(finished);
@@ -383,7 +388,9 @@ fn score(
         None => LastModel::train(table, &part.spec, (&known.0, &known.1))?,
     };
     let columns = &part.spec.block(&part.party).ok_or(LearnError::State)?.columns;
-    (finished.scored, finished.others) = new;
+    let mut new = Vec::from_iter(new.0.into_iter().zip(new.1));
+    new.sort_by_key(|(row, _)| *row);
+    (finished.scored, finished.others) = new.into_iter().unzip();
     finished.scores = last.score(table, columns, (&finished.scored, &finished.others))?;
     part.last = Some(last);
     Ok(finished)

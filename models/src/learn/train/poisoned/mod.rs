@@ -8,6 +8,11 @@
 //!
 //! A trigger that all classes have stands apart from none of them, so a search over all classes runs first. It compares the
 //! rows that share a pattern with a classifier that has not seen these rows.
+//!
+//! The verdict is `suspicious`, `inconclusive` or `nothing-found`. The check cannot judge very small classes, and can miss a
+//! trigger that overwrites the columns that show the true class. It finds wrong labels without a trigger only if the model is a
+//! neural network with 90 % recall on their true class. After rows were relabelled, `--from` can continue a `[train]` model
+//! without gradient steps, instead of a new training.
 
 mod bins;
 mod check;

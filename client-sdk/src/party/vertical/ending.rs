@@ -1,0 +1,54 @@
+//! Turns the sums that a linear vertical job has opened into the label holder's scores.
+//!
+//! # Security
+//! This follows the job and sends nothing, so the labels need no noise here.
+
+use quorate_models::internal::{LinearEnding, LinearPart, RowScores};
+use quorate_protocols::fedv::spec;
+use quorate_protocols::job::{Manifest, Outcome};
+use quorate_protocols::wire::{decode_own, encode};
+
+use super::parts::{load_linear_part, name_ending};
+use super::{VerticalFinished, WEIGHTS, learn, load_scores};
+use crate::api::Hex32;
+use crate::party::{PartyCore, PartyError, off_thread};
+use crate::store::Batch;
+use crate::table::Table;
+
+/// Returns the party's model file, and at the label holder the results of the table's rows without a label.
+pub(in crate::party) async fn score_rows(
+    party: &PartyCore,
+    manifest: &Manifest,
+    table: &Table,
+    finished: &VerticalFinished,
+) -> Result<(String, RowScores), PartyError> {
+    let (job, spec) = (Hex32::from(manifest.hash()), spec(manifest)?.clone());
+    let VerticalFinished { rows, weights, outcome, .. } = finished;
+    let part = match load_linear_part(party, manifest).await? {
+        Some(part) => part,
+        None => LinearPart::new(manifest, &party.name, table, rows, weights).map_err(learn)?,
+    };
+    if spec.holder != party.name || *outcome != Outcome::Done {
+        return Ok((part.document, RowScores::default()));
+    }
+    let sums = load_scores(party, &job).await?.into_iter();
+    let sums = Vec::from_iter(
+        sums.filter_map(|(place, sum)| Some((*rows.get(place as usize)? as usize, sum))),
+    );
+    let key = name_ending(&spec.find_training().unwrap_or(job));
+    let stored = party.store.get_record(WEIGHTS, &key).await?;
+    let stored: Option<LinearEnding> = stored.map(|record| decode_own(&record)).transpose()?;
+    let (trains, table) = (stored.is_none() && manifest.scores_labelled_rows(), table.clone());
+    let work = move || {
+        let [new, labelled] = part.split_others(&table, &spec, &sums)?;
+        let ending =
+            if trains { Some(LinearEnding::train(&part, &table, &labelled)?) } else { stored };
+        let scores = RowScores::new(&part, ending.as_ref(), (&table, &spec), new)?;
+        Ok((part.document, scores, ending.filter(|_| trains)))
+    };
+    let (document, scores, trained) = off_thread(work).await?.map_err(learn)?;
+    if let Some(ending) = trained {
+        party.store.commit(Batch::new().put_record(WEIGHTS, &key, encode(&ending))).await?;
+    }
+    Ok((document, scores))
+}

@@ -1,0 +1,107 @@
+//! Implements the one check of the rows that any model scores: their ranges, their signs, and the rows without a score.
+
+use quorate_protocols::workload::{Column, ColumnPart, Schema};
+
+use crate::learn::LearnError;
+use crate::learn::data::{ColumnReader, UnusableValues};
+use crate::learn::units::{doubt_reaches, is_mostly_lost};
+use crate::remark::Remark;
+use crate::schema_file::SchemaDocument;
+use crate::scoring::OTHERWISE;
+use crate::table::Table;
+
+/// What a scorer has found in one table.
+#[derive(Clone, Debug, Default)]
+pub struct InputCheck {
+    /// The values that the model has no place for, column by column.
+    pub losses: Vec<UnusableValues>,
+    /// All findings in words, except the unusable rows.
+    pub warnings: Vec<String>,
+    /// The columns whose unit may be another one.
+    pub doubts: Vec<Remark>,
+    /// The share of the rows that cannot be scored, and a sentence about them. Rows that only a partner lacks do not count.
+    pub unusable_rows: Option<(f64, String)>,
+}
+
+impl InputCheck {
+    /// Judges the `losses` of a table, and the greatest magnitude in each of its numeric columns.
+    pub(crate) fn new(
+        table: &Table,
+        schema: &Schema,
+        losses: Vec<UnusableValues>,
+        reaches: Vec<f64>,
+    ) -> Self {
+        let mut warnings = Vec::from_iter(losses.iter().map(ToString::to_string));
+        let lost = losses.iter().filter(|loss| is_mostly_lost(Some(schema), loss) && loss.rows > 1);
+        warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));
+        let doubts = doubt_reaches(schema, reaches, table.rows());
+        warnings.extend(doubts.iter().map(|doubt| doubt.text.clone()));
+        warnings.extend(table.warn_of_local_times(&schema.columns));
+        Self { losses, warnings, doubts, unusable_rows: None }
+    }
+
+    /// Checks the `columns` of a party of a vertical model, which scores no row with an unreadable cell.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] if the table lacks a column.
+    pub fn of_columns(table: &Table, columns: &[Column]) -> Result<Self, LearnError> {
+        let (mut losses, mut reaches, mut is_unusable) =
+            (Vec::new(), Vec::new(), vec![false; table.rows()]);
+        let mut first = None;
+        for column in columns {
+            let (mut reader, mut reach) = (ColumnReader::new(table, column)?, None::<f64>);
+            for (row, is_unusable) in is_unusable.iter_mut().enumerate() {
+                match reader.read(row) {
+                    Ok((Some(number), _)) => reach = Some(reach.unwrap_or(0.0).max(number.abs())),
+                    Ok(_) => {}
+                    Err(why) => {
+                        (*is_unusable, first) = (true, first.or_else(|| Some(why.to_string())))
+                    }
+                }
+            }
+            let is_number = |part| matches!(part, ColumnPart::Number { .. });
+            reaches.extend(column.kind.parts().any(is_number).then(|| reach.unwrap_or(0.0)));
+            losses.extend(reader.loss());
+        }
+        let schema =
+            Schema { columns: columns.to_vec(), target: String::new(), classes: Vec::new() };
+        let mut check = Self::new(table, &schema, losses, reaches);
+        check.count_unusable(is_unusable.iter().filter(|own| **own).count(), table.rows(), first);
+        Ok(check)
+    }
+
+    /// Adds the columns whose signs contradict the owner's `schema`. Returns whether there are any.
+    pub fn check_signs(&mut self, table: &Table, schema: &SchemaDocument) -> bool {
+        let negative = schema.count_negative(table);
+        let is_doubtful = !negative.is_empty();
+        if is_doubtful {
+            let new =
+                schema.doubt_signs(table).into_iter().filter(|text| !self.warnings.contains(text));
+            self.warnings.extend(Vec::from_iter(new));
+        }
+        self.losses.extend(negative);
+        is_doubtful
+    }
+
+    /// Notes that `count` of so many `rows` cannot be scored, and why the `first` cannot.
+    pub(crate) fn count_unusable(&mut self, count: usize, rows: usize, first: Option<String>) {
+        let describe = |why| {
+            format!("{count} of {rows} rows cannot be read, and get no score. The first: {why}")
+        };
+        self.unusable_rows = first.map(|why| (count as f64 / rows as f64, describe(why)));
+    }
+
+    /// Fails if more than this share of the rows is unusable.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] with the first fault, and the remedy.
+    pub fn limit_unusable_rows(&self, most: f64) -> Result<(), LearnError> {
+        match self.unusable_rows.as_ref().filter(|(share, _)| *share > most) {
+            None => Ok(()),
+            Some((share, what)) => Err(LearnError::Data(format!(
+                "{what}. Correct the export, or continue anyway (--max-unusable-share {:.2})",
+                (share * 100.0).ceil() / 100.0
+            ))),
+        }
+    }
+}
