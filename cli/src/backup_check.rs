@@ -34,7 +34,7 @@ pub(super) async fn run(
     let contents = contents.with_context(|| format!("cannot restore {}", backup.display()))?;
     let effect = match contents.role {
         "authority" => {
-            "it takes new keys, and its unfinished jobs fail; tokens and invitations must be created again, and `quorate \
+            "it takes new keys, its unfinished jobs fail, and its kept forests end, so payments need a new training; tokens and invitations must be created again, and `quorate \
              authority review` and `accounts` import what happened since"
         }
         "aggregator" => {
@@ -131,10 +131,7 @@ async fn describe(store: &Store, vectors: &Path) -> anyhow::Result<BackupContent
         contents.spent = spent.map(|own| (own.data_set.to_string(), own.zcdp)).collect();
         contents.counts = match party {
             Some(_) => BTreeMap::from([
-                (
-                    "jobs".to_owned(),
-                    quorate_client::internal::list_job_authorities(store).await?.len(),
-                ),
+                ("jobs".to_owned(), quorate_client::internal::list_job_ids(store).await?.len()),
                 ("decisions".to_owned(), Decision::peek(store.dir()).await?.into_iter().count()),
             ]),
             None => {

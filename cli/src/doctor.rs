@@ -6,13 +6,15 @@ use std::time::Duration;
 use anyhow::bail;
 use clap::Args;
 use quorate_client::api::{Checkup, Finding, Weight};
-use quorate_client::internal::Decision;
+use quorate_client::internal::{Decision, OwnerRules, check_month, count_trainings, name_month};
 use quorate_client::joining;
 use quorate_client::party::{Party, PartyConfig, PartyError};
 use quorate_client::table_memory::list_copies;
+use quorate_protocols::policy::OWNER_DELTA;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::wire::Name;
+use quorate_runtime::accountant::Accountant;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::joining::peek_services;
 use quorate_runtime::internal::{
@@ -33,6 +35,7 @@ use quorate_service::tls_dates::{choose_remedy, judge_certificates};
 use serde_json::json;
 
 use super::party::consent;
+use super::party::month::name_last_month;
 
 /// How far a clock may be off without a word.
 const CLOCK: Duration = Duration::from_secs(30);
@@ -240,8 +243,8 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
     let probed = store.probe().await;
     // The party's name only decides which unfinished jobs are listed.
     let copies = list_copies(&store, &Name::new("party")?).await?.len();
+    let mut findings = Vec::from_iter(find_spent_budget(&store).await?);
     store.close().await;
-    let mut findings = Vec::new();
     if let Err(error) = probed {
         findings.push(Finding::problem(
             "STORE_UNAVAILABLE",
@@ -289,6 +292,26 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
         findings.extend(admitted(dir, store_args).await?);
     }
     Ok(findings)
+}
+
+/// Returns why the owner's policy would refuse the next job: that of this month, or of the last one if that is still to come.
+async fn find_spent_budget(store: &Store) -> anyhow::Result<Option<Finding>> {
+    let Some(decision) = Decision::peek(store.dir()).await? else { return Ok(None) };
+    let (last, spent) = (name_last_month(), Accountant::spent(store, OWNER_DELTA).await?);
+    let has_run = count_trainings(store).await?.contains_key(&last)
+        || spent.iter().any(|own| own.data_set.as_str() == last);
+    let mut rules = OwnerRules::default().under(Some(decision))?;
+    for month in (!has_run).then_some(last).into_iter().chain([name_month(now_ms())]) {
+        rules.data_set = Some(Name::new(&month)?);
+        match check_month(&rules, store).await {
+            Err(PartyError::Refused(why)) => {
+                let what = format!("the party would refuse the job of {month}");
+                return Ok(Some(Finding::problem(why.code.as_str(), &what, &why.detail)));
+            }
+            checked => checked?,
+        }
+    }
+    Ok(None)
 }
 
 /// Connects as the party does: only that shows whether its services take it, and whether it takes their keys.

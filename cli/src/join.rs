@@ -13,7 +13,7 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::internal::joining::peek_services;
 use quorate_runtime::invitations::{InvitationLine, Invited, KnownService, ServiceKind, lines_in};
-use quorate_runtime::store::{Store, StoreError};
+use quorate_runtime::store::{Store, StoreError, folder};
 use quorate_runtime::transport::Transport;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client::{say_waits, service};
@@ -98,6 +98,10 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
             |line| matches!(line, InvitationLine::Invitation(_, invitation) if invitation.epoch > 0),
         );
     }
+    // A backup from before a replacement gets its new keys only once it has retired the lost authority.
+    how.older |= is_retiring
+        && folder::is_embedded(&args.store)
+        && !folder::is_of_aggregator(&args.store).await?;
     let opened = match owner {
         Some(owner) => owner.open(&args.store, &how).await,
         None => Store::open_with(&args.store, &how).await,

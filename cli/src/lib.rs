@@ -135,7 +135,8 @@ impl Cli {
 enum Command {
     /// Train one model on several banks' tables, with all roles on this machine.
     ///
-    /// The command infers the schema, writes the model and a report, and prints each bank's own result beside the joint one.
+    /// Name one table for each bank, and the column to predict with --target. The command infers the schema, writes the model and
+    /// a report, and prints each bank's own result beside the joint one.
     /// Unless you ask for validation, the model uses all rows. A second training, without the newest rows, measures these results.
     Train(Box<train::TrainArgs>),
     /// Run a key authority.

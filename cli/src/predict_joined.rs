@@ -101,10 +101,9 @@ pub(super) fn run(
         spec.blocks.iter().flat_map(|block| &block.columns).map(|column| &column.name)
     })?;
     for (party, table) in tables.iter().enumerate() {
-        limits.enforce(
-            &format!("{}: ", model.block(party)?.party),
-            &model.check_input(party, table)?,
-        )?;
+        let (owner, check) = (&model.block(party)?.party, model.check_input(party, table)?);
+        limits.enforce(&format!("{owner}: "), &check)?;
+        check.unusable_rows.iter().for_each(|(_, what)| eprintln!("warning: {owner}: {what}"));
     }
     let (results, table, names) = (model.score(&tables)?, &tables[0], outputs(spec));
     if let Some(first) = results.iter().find_map(|result| result.note.as_ref()) {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use quorate_models::internal::{MonthFilter, is_month};
 use quorate_protocols::machine::AuditEvent;
-use quorate_protocols::policy::MOST_EPSILON;
+use quorate_protocols::policy::{MOST_EPSILON, OWNER_DELTA};
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::{RowBudget, find_restore_time, format_time, list_limits};
@@ -17,12 +17,18 @@ use serde::{Deserialize, Serialize};
 use crate::accountant::Accountant;
 use crate::machine::log_line;
 use crate::party::{DEFAULT_DATA_SET, PartyError};
+use crate::retiring::list_job_ids;
 use crate::schema_file::SchemaDocument;
 use crate::store::{Batch, Store, StoreError, folder};
 use crate::table::{DateOrder, OwnColumns, ReadOptions};
+use crate::table_memory::count_trainings;
 
 /// Kind of the record of a [`Decision`], in JSON.
 const DECISION: &str = "decision";
+/// Kind of the record with the newest [`MonthlyBudgets`] and the number of jobs before them, in JSON. A withdrawal leaves it.
+const DATED_BY: &str = "dated-by";
+/// Kind of the records with the last month of the rows that jobs have counted ahead of their dates, by column.
+const DATED_AHEAD: &str = "dated-ahead";
 /// The sealed trainings that a row may be in, unless the owner names a number.
 pub const DEFAULT_TRAININGS: u32 = 10;
 
@@ -119,23 +125,58 @@ impl Decision {
         records.first().map(|(_, record)| Self::decode(record)).transpose()
     }
 
-    /// Replaces the decision of a store, with an audit event that has the `summary`.
+    /// Replaces the decision of a store, with an audit event that has the `summary`. Moves `since` to the last month whose rows have
+    /// been in a job.
     ///
     /// # Errors
-    /// Failures of the store.
+    /// [`PartyError::Config`] if rows that have paid would move to other months; failures of the store.
     pub async fn replace(
         store: &Store,
-        decision: Option<&Self>,
-        summary: &str,
-    ) -> Result<(), StoreError> {
-        let write = match decision.map(serde_json::to_vec) {
-            Some(record) => {
-                Batch::new().put_record(DECISION, "", record.map_err(|_| StoreError::BadNumber)?)
+        mut decision: Option<&mut Self>,
+        summary: impl FnOnce(Option<&Self>) -> String,
+    ) -> Result<(), PartyError> {
+        let (record, jobs) =
+            (store.get_record(DATED_BY, "").await?, list_job_ids(store).await?.len());
+        let mut dated: Option<(MonthlyBudgets, usize)> = match record {
+            Some(record) => serde_json::from_slice(&record).map_err(|_| StoreError::BadNumber)?,
+            None => Self::load(store).await?.and_then(|own| own.months).map(|months| (months, 0)),
+        };
+        if let Some(new) = decision.as_mut().and_then(|own| own.months.as_mut()) {
+            let is_same = |old: &MonthlyBudgets| {
+                old.column == new.column && old.order.is_none_or(|own| Some(own) == new.order)
+            };
+            let has_spent = !count_trainings(store).await?.is_empty()
+                || Accountant::spent(store, OWNER_DELTA).await?.iter().any(|own| own.rho > 0.0);
+            let jobs_before = match &dated {
+                Some((old, before)) if is_same(old) => *before,
+                Some((MonthlyBudgets { column, .. }, before)) if has_spent && *before < jobs => {
+                    return Err(PartyError::Config(format!(
+                        "this store's rows have paid by the dates in the column {column}, and other dates or another order \
+                         would give them a second budget; keep --date {column} and its --dates, and export the dates under \
+                         that name"
+                    )));
+                }
+                _ => jobs,
+            };
+            let ahead = store
+                .get_record(DATED_AHEAD, &new.column.to_lowercase())
+                .await?
+                .unwrap_or_default();
+            new.since = String::from_utf8_lossy(&ahead).into_owned().max(new.since.clone());
+            dated = Some((new.clone(), jobs_before));
+        }
+        let unwritable = |_| StoreError::BadNumber;
+        let mut write = match &decision {
+            Some(own) => {
+                Batch::new().put_record(DECISION, "", serde_json::to_vec(own).map_err(unwritable)?)
             }
             None => Batch::new().del_record(DECISION, ""),
         };
-        let event = log_line("", "owner", &AuditEvent::job("decision.changed", summary));
-        store.commit(write.fact(event)).await
+        if dated.is_some() {
+            write = write.put_record(DATED_BY, "", serde_json::to_vec(&dated).map_err(unwritable)?);
+        }
+        let event = AuditEvent::job("decision.changed", summary(decision.as_deref()));
+        Ok(store.commit(write.fact(log_line("", "owner", &event))).await?)
     }
 
     /// Returns the schema.
@@ -169,6 +210,20 @@ impl Decision {
             since: self.months.as_ref().map(|months| months.since.clone()),
         })
     }
+}
+
+/// Returns the writes that note those of the last `months` of a table's columns which have not begun.
+pub(crate) async fn note_later_months(
+    store: &Store,
+    months: Vec<(String, String)>,
+) -> Result<Batch, StoreError> {
+    let (mut batch, now) = (Batch::new(), name_month(now_ms()));
+    for (column, month) in months.into_iter().filter(|(_, month)| *month > now) {
+        let column = column.to_lowercase();
+        let known = store.get_record(DATED_AHEAD, &column).await?.unwrap_or_default();
+        batch = batch.put_record(DATED_AHEAD, &column, known.max(month.into_bytes()));
+    }
+    Ok(batch)
 }
 
 /// The budgets of the rows that a run counts: one for each month, or one for all rows.
@@ -209,7 +264,7 @@ impl DecidedBudgets {
         epsilon: f64,
     ) -> Result<Vec<RowBudget>, PartyError> {
         let limits = list_limits(store).await?;
-        let spent = Accountant::spent(store, quorate_protocols::policy::OWNER_DELTA).await?;
+        let spent = Accountant::spent(store, OWNER_DELTA).await?;
         let mut closed = Vec::new();
         for name in &self.names {
             let is_reopened = limits.get(name).is_some_and(|limit| *limit > 0.0);

@@ -231,7 +231,7 @@ fn recognised(service: &KnownService, shown: &VerifyKey) -> Result<(), PartyErro
     )))
 }
 
-/// Asks an authority who it is. What its line says stands above what this store has pinned.
+/// Asks an authority who it is. What its line says stands above what this store has pinned, if it is a successor.
 async fn meet(
     store: &Store,
     http: &Transport,
@@ -243,8 +243,9 @@ async fn meet(
     {
         return Err(foreign);
     }
+    let batch = crate::retiring::check_name(store, http, &authority).await?;
     http.connections().meet(&service.url, authority.key.verify, now_ms);
-    store.commit(keys::pin_again(Batch::new(), &authority)).await?;
+    store.commit(keys::pin_again(batch, &authority)).await?;
     Ok(authority)
 }
 

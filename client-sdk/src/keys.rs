@@ -103,8 +103,7 @@ pub(crate) async fn pin_first_authority(
     authorities: &[PinnedAuthority],
 ) -> Result<Name, PartyError> {
     let (pinned, retired) =
-        (store.get_record(PIN, FIRST).await?, joining::list_retired(store).await?);
-    let pinned = pinned.map(|name| decode::<Name>(&name)).transpose()?;
+        (load_first_authority(store).await?, joining::list_retired(store).await?);
     if let Some(name) = pinned.filter(|name| !retired.contains_key(name)) {
         return Ok(name);
     }
@@ -113,6 +112,10 @@ pub(crate) async fn pin_first_authority(
         first.ok_or_else(|| PartyError::Config("name at least one authority".to_owned()))?;
     store.commit(Batch::new().put_record(PIN, FIRST, encode(first))).await?;
     Ok(first.clone())
+}
+
+async fn load_first_authority(store: &Store) -> Result<Option<Name>, PartyError> {
+    Ok(store.get_record(PIN, FIRST).await?.map(|name| decode(&name)).transpose()?)
 }
 
 /// Makes a store free for another name, if no authority ever certified keys of this one.

@@ -30,7 +30,7 @@ use quorate_protocols::wire::{Name, decode_own, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::accountant::{Accountant, BudgetError};
-use crate::decision::{DecidedBudgets, OwnReading};
+use crate::decision::{DecidedBudgets, OwnReading, note_later_months};
 use crate::party::PartyError;
 use crate::store::{Batch, Store};
 use crate::table::Table;
@@ -41,7 +41,9 @@ pub use erasure::{
 };
 pub(crate) use history::{DataSetHistory, HISTORY};
 use history::{Sketches, TableUse, Verdict};
-pub(crate) use trainings::find_excess_trainings;
+#[doc(hidden)]
+pub use trainings::count_trainings;
+pub(crate) use trainings::{find_excess_trainings, find_lost_trainings};
 
 /// Kind of the records with what a running job was given, by its id. A job without one runs by the rules of an earlier version.
 pub(crate) const GIVEN: &str = "table-of";
@@ -152,6 +154,8 @@ pub(crate) struct ExaminedTable {
     trainings: u64,
     /// The months that the table holds, if its data set names one.
     months: BTreeSet<String>,
+    /// The last month of each column of dates, if the job pays for no month by its dates.
+    last_months: Vec<(String, String)>,
     /// What the owner should know.
     pub(crate) notes: Vec<Remark>,
 }
@@ -235,6 +239,9 @@ impl TableMemory {
     ) -> anyhow::Result<ExaminedTable> {
         let others = self.charge_window(table, job)?;
         let months = others.list_all(&self.data_set);
+        let is_paid = job.privacy.noise().is_some() || job.is_sealed();
+        let is_undated = is_paid && self.reading.months.is_none();
+        let last_months = if is_undated { table.list_last_months() } else { Vec::new() };
         // A job that opens no exact sum may count the rows of a trailing window again.
         let window = if others.is_window { others.names } else { BTreeSet::new() };
         self.runtime.block_on(async {
@@ -278,7 +285,7 @@ impl TableMemory {
                 notes = self.warn(job, &history, &earlier, &sketches, &used, verdict);
                 // The name under which the rows came first is the right one.
                 if verdict == Verdict::Large {
-                    notes.extend(self.warn_of_overlap(&sketches, &used, &window).await?);
+                    notes.extend(self.warn_of_overlap(&sketches, &used, &window, is_paid).await?);
                 }
                 let jobs = history.list_trainings(&earlier, &sketches, &used);
                 notes.extend(match self.check_trainings(&jobs, trainings).await? {
@@ -286,7 +293,7 @@ impl TableMemory {
                     warning => warning,
                 });
             }
-            Ok(ExaminedTable { sketches, used, mark, trainings, months, notes })
+            Ok(ExaminedTable { sketches, used, mark, trainings, months, last_months, notes })
         })
     }
 
@@ -361,7 +368,7 @@ impl TableMemory {
     /// # Errors
     /// As [`TableMemory::examine`].
     pub(crate) fn commit(&self, table: ExaminedTable) -> anyhow::Result<()> {
-        let ExaminedTable { sketches, used, mut mark, trainings, months, .. } = table;
+        let ExaminedTable { sketches, used, mut mark, trainings, months, last_months, .. } = table;
         self.runtime.block_on(async {
             let _turn = self.turn.lock().await;
             if self.check_mark(&mark).await?.is_some() {
@@ -388,6 +395,7 @@ impl TableMemory {
                     batch = batch.put_record(MONTHS, &self.job, encode(&months));
                 }
             }
+            batch = batch.and(note_later_months(&self.store, last_months).await?);
             Ok(self.store.commit(batch.put_record(MARK, &self.job, encode(&mark))).await?)
         })
     }

@@ -11,7 +11,8 @@ pub use crate::legacy::kept_forest::{ForestId, PaymentsKind};
 pub use crate::legacy::note::NoteFields;
 pub use crate::legacy::phase::JobPhase;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
-pub use crate::pv4fad::counting::{PAYEE_ROWS, RowLimit, count_in_clear};
+pub use crate::pv4fad::bank::counts::count_in_clear;
+pub use crate::pv4fad::counting::{PAYEE_ROWS, RowLimit};
 pub use crate::pv4fad::forest::lifts::{find_lifts, lift_score};
 pub use crate::pv4fad::ledger::ForestLedger;
 #[cfg(feature = "testkit")]

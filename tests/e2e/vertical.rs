@@ -336,7 +336,8 @@ fn a_vertical_job_that_cannot_go_on_ends_with_its_reason() -> Result<()> {
         let (code, detail) = failure(&world, job).await?;
         assert_eq!(code, "NOTHING_COMMON");
         ensure!(
-            detail.contains("no row is common to all parties: bank, bureau, network"),
+            detail
+                .contains("no row is common to all parties; check that bank, bureau, network use"),
             "{detail}"
         );
         for task in running {

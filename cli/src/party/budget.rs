@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use clap::Args;
-use quorate_client::internal::{Decision, is_month, name_month};
+use quorate_client::internal::{Decision, count_trainings, is_month, name_month};
 use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
@@ -52,6 +52,7 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
         fix_limit(&store, &data_set, limit).await?;
     }
     let (spent, mut limits) = (Accountant::spent(&store, delta).await?, list_limits(&store).await?);
+    let trainings = count_trainings(&store).await?;
     let restored = find_restore_time(&store).await?;
     let is_monthly = decision.as_ref().is_some_and(|own| own.months.is_some());
     if !is_monthly && has_lost_trainings(&store, DEFAULT_DATA_SET).await? {
@@ -61,6 +62,9 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     limits.values_mut().for_each(|own| *own = own.min(decided.unwrap_or(*own)));
     if json {
         let mut shown = serde_json::json!({ "party": name, "spent": spent, "limits": limits });
+        if !trainings.is_empty() {
+            shown["sealed_trainings"] = serde_json::json!(trainings);
+        }
         decided.into_iter().for_each(|limit| shown["decided_limit"] = limit.into());
         if restored.is_some() {
             shown["restored"] = true.into();
@@ -68,7 +72,7 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
         say!("{shown}");
         return Ok(());
     }
-    if spent.is_empty() {
+    if spent.is_empty() && trainings.is_empty() {
         say!("{name}: nothing was spent");
     }
     for Spent { data_set, rounds, rho, delta, zcdp, exact } in spent {
@@ -76,6 +80,9 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
         say!(
             "{data_set}: {rounds} rounds, rho {rho:.6}, epsilon {zcdp:.4}{exact} at delta {delta:e}"
         );
+    }
+    for (data_set, count) in trainings {
+        say!("{data_set}: {count} sealed training{}", if count == 1 { "" } else { "s" });
     }
     for (data_set, limit) in limits {
         say!("{data_set}: the limit is epsilon {limit}");

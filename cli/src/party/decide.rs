@@ -41,7 +41,7 @@ pub(super) struct DecideArgs {
     #[arg(long, value_name = "N", conflicts_with = "private")]
     trainings: Option<u32>,
     /// Column of the table with the date or month in which each row arose. Each month then has its own budget.
-    /// Without it, all rows share one.
+    /// Without it, all rows share one. Once a job has paid by this column, it cannot change.
     #[arg(long, value_name = "COLUMN", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     date: Option<String>,
     /// Order of ambiguous dates such as 01/02/2026 in that column: day-first or month-first.
@@ -143,7 +143,7 @@ pub(super) async fn run(args: DecideArgs) -> anyhow::Result<()> {
         let before = decision;
         decision = (!args.withdraw).then(|| args.amend(before.as_ref())).transpose()?;
         if decision != before {
-            replace(&args, before.as_ref(), decision.as_ref()).await?;
+            replace(&args, before.as_ref(), decision.as_mut()).await?;
         }
     }
     let text = match &decision {
@@ -160,7 +160,7 @@ pub(super) async fn run(args: DecideArgs) -> anyhow::Result<()> {
 async fn replace(
     args: &DecideArgs,
     before: Option<&Decision>,
-    after: Option<&Decision>,
+    after: Option<&mut Decision>,
 ) -> anyhow::Result<()> {
     let (dir, shown) = (&args.store, args.store.display());
     let how = match folder::is_embedded(dir) {
@@ -172,18 +172,11 @@ async fn replace(
         opened => opened?,
     };
     ensure!(Decision::peek(dir).await?.as_ref() == before, "the decision has changed; run again");
-    let summary = format!("from {} to {}", summarise(before), summarise(after));
-    Decision::replace(&store, after, &summary).await?;
+    let summary = |after: Option<&_>| format!("from {} to {}", summarise(before), summarise(after));
+    Decision::replace(&store, after, summary).await?;
     if party_of(&store).await?.is_none() {
         let text =
             format!("no party has used {shown} yet; check that --store names the right folder");
-        tell(MessageLevel::Warning, text);
-    }
-    if let [Some(old), Some(new)] = [before, after].map(|own| own?.months.as_ref())
-        && (&old.column, old.order) != (&new.column, new.order)
-    {
-        let text = "rows that now fall into another month leave behind what they have paid; if any \
-                    do, lower that month's limit with `quorate party budget`";
         tell(MessageLevel::Warning, text);
     }
     store.close().await;

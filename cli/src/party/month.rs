@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use chrono::{Datelike as _, Days, Local, NaiveDate};
+use chrono::{Datelike as _, Days, NaiveDate, Utc};
 use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
     AdaptEvent, ChosenModel, Decision, MonthFinding, MonthRecord, MonthlyExport, MonthlyModels,
-    Remark, RemarkKind, Severity, TableFinding, WorseModel, inspect_table, read_table,
+    Remark, RemarkKind, Severity, TableFinding, WorseModel, check_month, inspect_table, read_table,
 };
 use quorate_client::learn::LearnError;
 use quorate_client::learn::model_file::ModelFile;
@@ -21,6 +21,8 @@ use quorate_client::party::{DataSource, Party, PartyError};
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
+use quorate_runtime::internal::{inspect_store, is_behind};
+use quorate_runtime::store::folder;
 use quorate_service::commands::GlobalArgs;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 use quorate_service::commands::process::NeedsReview;
@@ -53,7 +55,7 @@ pub(crate) struct MonthArgs {
     /// Title of the job, to repeat a month. The default is the month.
     #[arg(long)]
     title: Option<String>,
-    /// Dry run: the command checks the export, and sends and changes nothing.
+    /// Dry run: the command checks the export and the budgets, and sends and changes nothing.
     #[arg(long)]
     check: bool,
     /// Confirmation that an export which caused exit status 3 is right.
@@ -81,9 +83,9 @@ pub(crate) struct MonthArgs {
     party: Vec<OsString>,
 }
 
-/// Returns the month before the current one in this machine's time zone, as cron counts it.
+/// Returns the month before the current one in UTC, on which all members agree.
 pub(crate) fn name_last_month() -> String {
-    name_month_before(Local::now().date_naive())
+    name_month_before(Utc::now().date_naive())
 }
 
 fn name_month_before(day: NaiveDate) -> String {
@@ -208,6 +210,9 @@ async fn run_month(
     if let Some(fault) = party.find_table_fault().await? {
         findings.insert(0, MonthFinding::new(Severity::Wrong, fault.cause, fault.text));
     }
+    if args.check && folder::is_embedded(&party.store) {
+        check_budgets(&party).await?;
+    }
     judge(args, &findings, args.accept || is_known)?;
     if args.check {
         return Ok(());
@@ -236,6 +241,24 @@ async fn run_month(
     };
     folder.accept(title, &record, chosen)?;
     announce(args, title);
+    Ok(())
+}
+
+/// Fails if the party's store would refuse the month's job.
+async fn check_budgets(party: &Participation) -> anyhow::Result<()> {
+    let store = inspect_store(&party.store, &party.store_args.options_to_read()?).await;
+    let store = store.context("cannot check the budgets")?;
+    let (is_older, checked) = (is_behind(&store).await, check_month(&party.rules()?, &store).await);
+    store.close().await;
+    ensure!(
+        !is_older?,
+        "STORE_ROLLED_BACK: this store is an older copy; use the newest one, or run `quorate key rotate`"
+    );
+    checked.context("the store would refuse even the cheapest job of this month")?;
+    tell(
+        MessageLevel::Note,
+        "the budgets allow a job; to check the price of the analyst's, run `quorate party --check` with its id",
+    );
     Ok(())
 }
 

@@ -249,6 +249,12 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
     if let Some(table) = summary.tabulate() {
         say!("{}", table.to_text());
         // Scripts read the standard output as a table.
+        let is_other = args.training.model.as_deref().is_some_and(|model| model != "boost");
+        if is_other && !args.payments && args.identifiers.is_empty() {
+            tell_plain(
+                "`alone` is this kind of model on one bank's rows; its own boosted trees may do better.",
+            );
+        }
         table.notes.iter().chain([&table.verdict]).for_each(tell_plain);
     }
     Ok(())

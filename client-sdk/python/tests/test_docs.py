@@ -39,7 +39,7 @@ def test_the_readmes_examples_print_what_they_promise(capsys, monkeypatch):
     promised = re.findall(r"^print\(.*  # (.*)$", text, re.M)
     assert len(promised) == 2
     # `train` prints a table of its own first.
-    table, _, rest = capsys.readouterr().out.rpartition("\nbank-3-may ")
+    table, _, rest = capsys.readouterr().out.rpartition("\nall ")
     assert "AP joint" in table
     assert rest.splitlines()[1:] == promised
 

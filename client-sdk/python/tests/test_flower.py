@@ -632,3 +632,46 @@ def test_banks_can_require_a_clip(clip, q, tmp_path, caplog):
     check, is_accepted = create_check(q), float(clip) == 64
     assert send(grid, create_weights(q, check), check) == [is_accepted] * 3
     assert is_accepted or ("but quorate-clip is" in caplog.text and grid.runs == [])
+
+
+def test_every_argument_of_a_party_is_a_key_of_the_node_config(monkeypatch):
+    from inspect import signature
+    from types import SimpleNamespace
+
+    from quorate_client import flower
+
+    settings = {
+        "name": "bank-1",
+        "aggregator": "http://a",
+        "authorities": ["http://b", "http://c"],
+        "min_k": 3,
+        "min_colluders": 1,
+        "require_privacy": True,
+        "require_sealed": True,
+        "max_sealed_trainings": 4,
+        "max_queries": 5,
+        "require_verified": True,
+        "max_epsilon": 2.5,
+        "data_set": "2026",
+        "allow_repeats": False,
+        "seen_alone": True,
+        "patience": 7.0,
+        "store_key": "key",
+        "key_command": "cat key",
+        "rollback_guard": "guard",
+        "cosigned": "required",
+    }
+    declared = signature(flower.Party)
+    assert set(declared.parameters) == {"store", "on_event", *settings}
+
+    def record(store, **given):
+        return store, given
+
+    record.__signature__ = declared
+    monkeypatch.setattr(flower, "Party", record)
+    for write in [str, lambda value: value]:
+        config = {"quorate-" + key.replace("_", "-"): write(own) for key, own in settings.items()}
+        config |= {"quorate-store": "bank", "quorate-authorities": "http://b, http://c"}
+        assert flower._party(SimpleNamespace(node_config=config)) == ("bank", settings)
+    with pytest.raises(ValueError, match="quorate-require-privacy is 'ture'"):
+        flower._party(SimpleNamespace(node_config=config | {"quorate-require-privacy": "ture"}))

@@ -101,11 +101,15 @@ def test_keys_and_times_mean_the_same_in_every_library(q, tmp_path):
 
 def test_a_key_is_the_same_whatever_its_type_and_a_stored_table_keeps_its_matching(q):
     def rows(keys, day):
-        return {"terminal": keys, "time": np.full(len(keys), day, "datetime64[s]"), "fraud": [1] * len(keys)}
+        return {
+            "terminal": keys,
+            "time": np.full(len(keys), day, "datetime64[s]"),
+            "fraud": [1] * len(keys),
+        }
 
     keys = [4711, Decimal("4711.0000000000"), b"4711"]
-    counts = count(q, "2026-w10", [rows([key] * 50, "2026-03-03") for key in keys])
-    later = rows(["004711", "4711.0", "４７１１", "4712"], "2026-03-17")
+    counts = count(q, "2026-w30", [rows([key] * 50, "2026-07-21") for key in keys])
+    later = rows(["004711", "4711.0", "\uff14\uff17\uff11\uff11", "4712"], "2026-08-04")
     with pytest.warns(UserWarning, match="several spellings, such as .004711. and .4711.0."):
         found = quorate.look_up_risk([counts], later, time="time")
     assert (found / 150).round().tolist() == [1, 1, 1, 0]

@@ -32,7 +32,7 @@ def test_frames_and_files_give_the_usual_model(tmp_path, capsys):
     model = quorate.train(tables, target="fraud", rounds=20, out=tmp_path / "m.json", **flags)
     printed = capsys.readouterr()
     names = [line.split()[0] for line in printed.out.splitlines()[2:]]
-    assert names == ["bank-1", "bank-2", "south"]
+    assert names == ["bank-1", "bank-2", "south", "all"]
     assert "protects nothing" in printed.err
     scores = model.scores({"amount": [1.1, 1.9], "shop": ["b", 'say "yes", twice']})
     assert (scores[:, 1] > 0.5).tolist() == [False, True]

@@ -23,7 +23,8 @@ def test_two_calls_score_later_rows(tmp_path):
     later = read_tables("-june")
     scores, notes = model.scores(later[::-1]), model.notes(later)
     is_common = later[0]["id"].isin(later[1]["id"]) & later[0]["id"].isin(later[2]["id"])
-    assert list(~np.isnan(scores[:, 1])) == list(is_common) == [note == "" for note in notes]
+    assert not np.isnan(scores).any()
+    assert [note.partition(":")[0] for note in notes] == list(np.where(is_common, "", "alone"))
 
     past = read_tables()
     assert abs(np.nanmean(model.scores(past)[:, 1]) - past[0]["bad"].mean()) < 0.01

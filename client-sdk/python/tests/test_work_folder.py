@@ -130,3 +130,33 @@ def test_the_driver_and_each_task_parse_the_unchanged_uri_of_a_bucket_once(
     # The driver, the task that copies the rows, and the task that samples them.
     assert parsed == ["s3" + place] * 3
     assert read_tree(root) == before
+
+
+@pytest.mark.parametrize(
+    ("settings", "query"),
+    [
+        ({}, ""),
+        ({"fs.s3a.endpoint": "http://own:9000/"}, "?endpoint_override=own%3A9000&scheme=http"),
+        (
+            {"fs.s3a.endpoint": "other", "fs.s3a.bucket.w.endpoint": "own"},
+            "?endpoint_override=own&scheme=https",
+        ),
+        (
+            {"fs.s3a.endpoint": "own", "fs.s3a.connection.ssl.enabled": "false"},
+            "?endpoint_override=own&scheme=http",
+        ),
+        ({"fs.s3a.endpoint.region": "eu-west-1"}, "?region=eu-west-1"),
+    ],
+)
+def test_an_s3a_folder_goes_to_the_endpoint_of_hadoop(monkeypatch, settings, query):
+    for name in ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"]:
+        monkeypatch.delenv(name, raising=False)
+    session = SimpleNamespace(_jsc=SimpleNamespace(hadoopConfiguration=lambda: settings))
+    assert _spark._follow_hadoop(session, "s3a://w/x") == "s3://w/x" + query
+    monkeypatch.setenv("AWS_ENDPOINT_URL", "http://elsewhere")
+    assert "endpoint_override=" in _spark._follow_hadoop(session, "s3a://w/x")
+
+
+def test_an_s3a_folder_is_rejected_where_hadoop_cannot_be_asked():
+    with pytest.raises(TypeError, match="endpoint_override"), _spark.pin_frame(Frame(), "s3a://w"):
+        pass

@@ -155,8 +155,9 @@ impl PartySettings {
             clocks.extend(clock.map(|theirs| (authority.key.name.to_string(), sent, theirs)));
             authorities.push(authority);
         }
-        retiring::check_successors(&store, &http, &authorities).await?;
         let (keys, _) = keys::enrol(&store, &http, &config.name, &authorities).await?;
+        let first = keys::pin_first_authority(&store, &authorities).await?;
+        retiring::check_successors(&store, &http, &authorities, &first).await?;
         let certificates = keys::all_certificates(&store).await?;
         let (policy, account) = (rules.to_policy(), Some(data_set.clone()));
         let ledgers = match rules.decision() {
@@ -166,7 +167,6 @@ impl PartySettings {
                 open_accountant(&store, rules.max_epsilon, account, policy.require_noise).await?
             }
         };
-        let first = keys::pin_first_authority(&store, &authorities).await?;
         let trusted = Trusted::new(authorities, certificates, policy.clone(), first)?;
         let inner = PartyCore {
             store,

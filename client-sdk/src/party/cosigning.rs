@@ -43,7 +43,7 @@ use crate::transport::{Ask, CallError};
 
 /// The shortest time between two exchanges during a job.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// The longest time for one exchange. The last one may take longer by the party's time for retries.
+/// The longest time for one exchange. If the owner requires proofs, the last one may take longer by the party's time for retries.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The time after which the party reports that it waits for the last exchange.
 const SILENCE: Duration = Duration::from_secs(2);
@@ -225,8 +225,11 @@ impl JobCosigner<'_> {
         let is_required = self.party.rules().require_cosigned;
         // The other parties may not have cosigned the end of the job yet.
         let wants_quorum = is_required && !is_last;
-        let patience =
-            if is_last { PATIENCE.saturating_add(self.party.http.patience()) } else { PATIENCE };
+        let patience = if is_last && is_required {
+            PATIENCE.saturating_add(self.party.http.patience())
+        } else {
+            PATIENCE
+        };
         let why = match timeout(patience, self.try_exchange(wants_quorum, is_last)).await {
             Ok(Ok(None)) => {
                 self.misses = 0;

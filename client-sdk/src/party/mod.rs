@@ -32,7 +32,7 @@
 //! about theirs: see [`PartyConfig::max_epsilon`]. A decision that `quorate party decide` has stored
 //! binds every party that opens the store.
 
-mod admission;
+pub(crate) mod admission;
 mod authorities;
 mod bound;
 mod calls;

@@ -7,7 +7,7 @@
 //! least once for every 1,000 levels, including their roots. Without a decision, a party only warns beyond the limit of a
 //! month.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_models::internal::Remark;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -21,7 +21,7 @@ use super::{MONTHS, TableMemory};
 use crate::accountant::BudgetError;
 use crate::decision::DecidedBudgets;
 use crate::party::{MACHINE, PartyError};
-use crate::store::Store;
+use crate::store::{Store, StoreError};
 
 const RISK: &str = "With each training, a party that invents rows can rebuild more of your rare \
                     rows, and only private trees (--epsilon) bound that";
@@ -43,14 +43,10 @@ impl TableMemory {
             let excess = find_excess_trainings(&self.store, budgets, own, most).await?;
             return excess.map_or(Ok(None), |why| Err(PartyError::from(why).into()));
         }
-        if self.most_trainings.is_some() && has_lost_trainings(&self.store, &self.data_set).await? {
-            let why = format!(
-                "this store is an older copy, so its count of sealed trainings may be too low; \
-                 lower --max-sealed-trainings by the later trainings, and confirm that with \
-                 `quorate party budget --data-set {} --limit EPSILON`",
-                self.data_set
-            );
-            return Err(PartyError::from(Rejection::new(Code::BudgetSpent, why)).into());
+        if let Some(why) =
+            find_lost_trainings(&self.store, &self.data_set, self.most_trainings).await?
+        {
+            return Err(PartyError::from(why).into());
         }
         let mut spent = 0;
         for job in earlier {
@@ -100,6 +96,52 @@ impl TableMemory {
     }
 }
 
+/// Returns why a store without a decision cannot hold a data set to the `most` trainings.
+pub(crate) async fn find_lost_trainings(
+    store: &Store,
+    data_set: &str,
+    most: Option<u32>,
+) -> Result<Option<Rejection>, StoreError> {
+    let is_lost = most.is_some() && has_lost_trainings(store, data_set).await?;
+    Ok(is_lost.then(|| {
+        let why = format!(
+            "this store is an older copy, so its count of sealed trainings may be too low; \
+             lower --max-sealed-trainings by the later trainings, and confirm that with \
+             `quorate party budget --data-set {data_set} --limit EPSILON`"
+        );
+        Rejection::new(Code::BudgetSpent, why)
+    }))
+}
+
+/// Returns how many sealed trainings the rows of each month or other data set have been in.
+///
+/// # Errors
+/// Failures of the store.
+#[doc(hidden)]
+pub async fn count_trainings(store: &Store) -> Result<BTreeMap<String, u64>, BudgetError> {
+    let mut counts = BTreeMap::new();
+    for (job, held) in list_trainings(store).await? {
+        let count = count_job(store, &job).await?;
+        held.into_iter().for_each(|name| *counts.entry(name).or_default() += count);
+    }
+    Ok(counts)
+}
+
+/// Returns each sealed job with the months of its table, or else its data set.
+async fn list_trainings(store: &Store) -> Result<Vec<(String, BTreeSet<String>)>, BudgetError> {
+    let mut all = Vec::new();
+    for data_set in store.list_keys(HISTORY, "").await?.iter().filter(|name| !name.is_empty()) {
+        for job in list_sealed_jobs(&DataSetHistory::load(store, data_set).await?.tables) {
+            let held = match store.get_record(MONTHS, job).await? {
+                Some(record) => decode_own(&record)?,
+                None => [data_set.clone()].into(),
+            };
+            all.push((job.to_owned(), held));
+        }
+    }
+    Ok(all)
+}
+
 /// Returns why a job that counts `own` times would take rows of the decided `budgets` beyond the
 /// `most` trainings.
 pub(crate) async fn find_excess_trainings(
@@ -124,7 +166,7 @@ pub(crate) async fn find_excess_trainings(
         let why = format!(
             "the rows of the budget {name} have been in {spent} sealed trainings, and this job \
              counts as {own}, but the limit is {most}. {RISK}. Ask for fewer trees, or change \
-             --trainings or --date with `quorate party decide`"
+             --trainings with `quorate party decide`"
         );
         Rejection::new(Code::BudgetSpent, why)
     }))
@@ -138,17 +180,11 @@ async fn find_most_trained<'a>(
     overlaps: impl Fn(&str, &str) -> bool,
 ) -> Result<Option<(&'a String, u64)>, BudgetError> {
     let mut spent = Vec::from_iter(names.into_iter().map(|name| (name, 0)));
-    for data_set in store.list_keys(HISTORY, "").await?.iter().filter(|name| !name.is_empty()) {
-        for job in list_sealed_jobs(&DataSetHistory::load(store, data_set).await?.tables) {
-            let held: BTreeSet<String> = match store.get_record(MONTHS, job).await? {
-                Some(record) => decode_own(&record)?,
-                None => [data_set.clone()].into(),
-            };
-            let counts = |name: &str| held.iter().any(|own| overlaps(name, own));
-            if spent.iter().any(|(name, _)| counts(name)) {
-                let count = count_job(store, job).await?;
-                spent.iter_mut().filter(|own| counts(own.0)).for_each(|own| own.1 += count);
-            }
+    for (job, held) in list_trainings(store).await? {
+        let counts = |name: &str| held.iter().any(|own| overlaps(name, own));
+        if spent.iter().any(|(name, _)| counts(name)) {
+            let count = count_job(store, &job).await?;
+            spent.iter_mut().filter(|own| counts(own.0)).for_each(|own| own.1 += count);
         }
     }
     Ok(spent.into_iter().rev().max_by_key(|(_, spent)| *spent))

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use quorate_models::internal::{Remark, RemarkKind};
+use quorate_models::internal::{Remark, RemarkKind, is_month};
 use quorate_protocols::job::Manifest;
 
 use super::history::{DataSetHistory, HISTORY, Sketches, TableUse, Verdict};
 use super::{CHOICES, TableMemory};
+use crate::party::DEFAULT_DATA_SET;
 use crate::payments::civil::format_time;
 
 impl TableMemory {
@@ -59,12 +60,13 @@ impl TableMemory {
     }
 
     /// Returns a warning if many rows are in a table of another data set, which is no month of the
-    /// `window`. A new or mistyped name turns the guard off for them.
+    /// `window`. A new or mistyped name turns the guard off for them. `is_paid` says that the job is sealed or has noise.
     pub(super) async fn warn_of_overlap(
         &self,
         now: &Sketches,
         used: &TableUse,
         window: &BTreeSet<String>,
+        is_paid: bool,
     ) -> anyhow::Result<Option<Remark>> {
         let mut found = Vec::new();
         for name in self.store.list_keys(HISTORY, "").await? {
@@ -76,13 +78,23 @@ impl TableMemory {
                 found.extend(count_shared(&old, now, used).map(|rows| (rows, name.clone())));
             }
         }
-        Ok(found.into_iter().max().map(|((shared, rows), other)| {
+        // The first jobs of a consortium have no month, and must not hide an overlap that stops this one.
+        Ok(found.into_iter().max_by_key(|own| (own.1 != DEFAULT_DATA_SET, own.clone())).map(|((shared, rows), other)| {
+            let own = &self.data_set;
+            let text = format!("about {shared} of the {rows} rows were already supplied as data set {other:?}");
+            if is_month(own) && is_paid && other == DEFAULT_DATA_SET {
+                return Remark::warning(format!(
+                    "{text}. Only a policy with a column of dates (`quorate party decide --date`) charges those jobs to {own}"
+                ));
+            }
+            // A month takes no --data-set.
+            let remedy = match is_month(own) {
+                true => format!("If these are the rows of {other}, name them so"),
+                false => format!("If the name is a mistake, use --data-set {other}"),
+            };
             let text = format!(
-                "about {shared} of the {rows} rows were already supplied as data set {other:?}, \
-                 but this job uses data set {:?}. The differencing guard does not compare data \
-                 sets, so subtracting two results can reveal your rows. If the name is a mistake, \
-                 use --data-set {other}",
-                self.data_set
+                "{text}, but this job uses data set {own:?}. The differencing guard does not compare data sets, so \
+                 subtracting two results can reveal your rows. {remedy}"
             );
             Remark { kind: RemarkKind::RowsAlreadySupplied, ..Remark::warning(text) }
         }))

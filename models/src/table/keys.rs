@@ -7,9 +7,9 @@ use std::hash::Hash;
 use chrono::{Datelike as _, NaiveTime};
 use zeroize::Zeroizing;
 
+use super::iban::is_valid_iban;
+use super::spelling::{CaseRule, ColumnRule};
 use super::{Cell, CellType, DateOrder, Stamp, code_key, whole_digits};
-use crate::learn::identifiers::text::is_valid_iban;
-use crate::vertical::identify::{CaseRule, ColumnRule};
 
 /// Which rule a table's keys follow. A job or a model keeps the rule that it began with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

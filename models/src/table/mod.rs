@@ -40,6 +40,7 @@ mod file_kind;
 mod fixed;
 pub(crate) mod folder;
 mod header;
+pub(crate) mod iban;
 mod input;
 pub(crate) mod keys;
 mod lake;
@@ -60,6 +61,7 @@ mod rows;
 mod seconds;
 pub(crate) mod shards;
 pub(crate) mod sketch;
+pub(crate) mod spelling;
 #[cfg(test)]
 mod tests;
 mod text;

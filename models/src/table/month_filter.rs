@@ -12,6 +12,9 @@ use super::window::Month;
 use super::{Cell, DateOrder, ReadOptions, RowLines, Table, dates, shown};
 use crate::learn::LearnError;
 
+/// A column with no date in so many first rows dates no rows.
+const PROBED_ROWS: usize = 64;
+
 /// Returns whether a name is a month, written as `2026-06`.
 #[must_use]
 pub fn is_month(name: &str) -> bool {
@@ -47,16 +50,16 @@ impl MonthFilter {
     pub fn list_months(&self) -> Vec<String> {
         (self.first.0..=self.last.0).map(|month| Month(month).to_string()).collect()
     }
+}
 
-    /// Returns the month of a date, or of a text such as `2026-06` or `202606`.
-    fn read(&self, cell: Cell<'_>) -> Option<Month> {
-        let text = shown(cell);
-        match text.trim() {
-            text if text.len() == 6 && text.is_ascii() => Month::new(&text[..4], &text[4..]),
-            text => Month::parse(text),
-        }
-        .or_else(|| dates::day(&text, self.order).map(Month::of))
+/// Returns the month of a date, or of a text such as `2026-06` or `202606`.
+fn read_month(cell: Cell<'_>, order: Option<DateOrder>) -> Option<Month> {
+    let text = shown(cell);
+    match text.trim() {
+        text if text.len() == 6 && text.is_ascii() => Month::new(&text[..4], &text[4..]),
+        text => Month::parse(text),
     }
+    .or_else(|| dates::day(&text, order).map(Month::of))
 }
 
 impl ReadOptions {
@@ -81,7 +84,7 @@ impl Table {
         let position = self.position(&months.column)?;
         let apart = self.decode_apart(position);
         let (table, column) = apart.as_ref().map_or((&*self, position), |own| (own, 0));
-        let read = |row: usize| months.read(table.cell(row, column));
+        let read = |row: usize| read_month(table.cell(row, column), months.order);
         let is_within = |month| (months.first..=months.last).contains(&month);
         let (kept, others): (Vec<usize>, Vec<usize>) =
             (0..self.rows).partition(|row| read(*row).is_some_and(is_within));
@@ -105,6 +108,27 @@ impl Table {
         self.other_months = Some((others.len(), note));
         self.keep_rows(kept);
         Ok(())
+    }
+
+    /// Returns each column that begins with dates, and the last month of its rows in either order of day and month.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn list_last_months(&self) -> Vec<(String, String)> {
+        let find = |(position, name): (usize, &String)| {
+            let apart = self.decode_apart(position);
+            let (table, column) = apart.as_ref().map_or((self, position), |own| (own, 0));
+            let read = |row| {
+                let cell = table.cell(row, column);
+                let either = || {
+                    [DateOrder::DayFirst, DateOrder::MonthFirst]
+                        .map(|order| read_month(cell, Some(order)))
+                };
+                read_month(cell, None).or_else(|| either().into_iter().max()?)
+            };
+            (0..self.rows.min(PROBED_ROWS)).find_map(read)?;
+            Some((name.clone(), (0..self.rows).filter_map(read).max()?.to_string()))
+        };
+        self.header.iter().enumerate().filter_map(find).collect()
     }
 
     /// Leaves out all other rows. `kept` must rise.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::wire::{Name, decode, encode};
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +19,8 @@ const FORMER: &str = "former ";
 /// Start of the key of a pin that marks a retired authority.
 const RETIRED: &str = "retired ";
 
-/// For each group of authorities, when a party last contributed to one of their jobs, in milliseconds since 1970.
+/// For each group of authorities, when a party last contributed to one of their jobs, in milliseconds since 1970. Only
+/// retirements by version 0.7.0 have entries.
 pub type LastContributions = BTreeMap<Vec<Name>, u64>;
 /// For each retired authority, the groups that it belonged to.
 pub type RetiredAuthorities = BTreeMap<Name, LastContributions>;
@@ -39,7 +41,62 @@ pub struct InheritanceAnswer {
     pub name: Name,
     /// Empty unless it is a successor.
     #[serde(default)]
-    pub inheritance: Inheritance,
+    pub inheritance: Option<Inheritance>,
+    /// Whether it was recovered from a backup or a copy.
+    #[serde(default)]
+    pub recovered: bool,
+}
+
+/// What an authority says of the jobs that it does not list.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum UnlistedJobs {
+    /// It does not know them.
+    #[default]
+    Unknown,
+    /// Those before its first listed job were lost in a recovery, which has a review of its own.
+    Reviewed,
+    /// Its history is closed, or its operator has accepted the loss.
+    Waived,
+}
+
+/// The jobs that an authority took part in, or has taken over.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct KnownJobs {
+    /// The number of rounds that it has charged in each job, by a hash of its id, so that no party learns another's.
+    pub rounds: BTreeMap<Hash, u64>,
+    /// What holds for all other jobs.
+    pub unlisted: UnlistedJobs,
+}
+
+impl KnownJobs {
+    /// Returns the key of a job in [`Self::rounds`].
+    #[must_use]
+    pub fn hide(job: &str) -> Hash {
+        hash_parts("quorate/known-job/1", &[job.as_bytes()])
+    }
+
+    /// Adds what a `source` knows. Its operator cannot waive later jobs for another authority.
+    pub fn merge(&mut self, source: &Self) {
+        for (job, round) in &source.rounds {
+            let known = self.rounds.entry(*job).or_default();
+            *known = (*known).max(*round);
+        }
+        self.unlisted = self.unlisted.max(source.unlisted.min(UnlistedJobs::Reviewed));
+    }
+
+    /// Returns the first missing one of a party's `jobs`, which come in their order and with the number of their opened rounds.
+    #[must_use]
+    pub fn find_missing<'a>(&self, jobs: &'a [(String, u64)]) -> Option<&'a str> {
+        let find = |job: &str| self.rounds.get(&Self::hide(job));
+        let is_excused = |(job, _): &&(String, u64)| match self.unlisted {
+            UnlistedJobs::Unknown => false,
+            UnlistedJobs::Reviewed => find(job).is_none(),
+            UnlistedJobs::Waived => true,
+        };
+        let is_missing =
+            |(job, round): &&(String, u64)| find(job).is_none_or(|known| known < round);
+        jobs.iter().skip_while(is_excused).find(is_missing).map(|(job, _)| job.as_str())
+    }
 }
 
 impl Inheritance {
@@ -99,9 +156,9 @@ pub fn leave_address(batch: Batch, url: &str, name: &Name) -> Batch {
 }
 
 /// The write that takes an authority off the list.
-pub fn retire(batch: Batch, name: &Name, jobs: &LastContributions) -> Batch {
+pub fn retire(batch: Batch, name: &Name) -> Batch {
     let batch = batch.del_record(SERVICE, &format!("authority {name}"));
-    batch.put_record(PIN, &format!("{RETIRED}{name}"), encode(jobs))
+    batch.put_record(PIN, &format!("{RETIRED}{name}"), encode(&LastContributions::new()))
 }
 
 /// Returns the authorities that the store's owner has retired.
@@ -162,7 +219,29 @@ pub async fn follow_moves(store: &Store, urls: &[String]) -> Result<Vec<String>,
 
 #[cfg(test)]
 mod tests {
-    use super::{Inheritance, Name};
+    use super::{Inheritance, KnownJobs, Name, UnlistedJobs};
+
+    #[test]
+    fn a_successor_must_know_each_job_up_to_its_last_opened_round() {
+        use UnlistedJobs::{Reviewed, Unknown, Waived};
+        let jobs = [("a", 0), ("b", 5), ("c", 0)].map(|(job, round)| (job.to_owned(), round));
+        for (listed, unlisted, missing, missing_at_heir) in [
+            (&[("a", 0), ("b", 5), ("c", 0)][..], Unknown, None, None),
+            (&[("a", 0), ("b", 4), ("c", 0)], Unknown, Some("b"), Some("b")),
+            (&[("b", 5), ("c", 0)], Unknown, Some("a"), Some("a")),
+            (&[("b", 5), ("c", 0)], Reviewed, None, None),
+            (&[("b", 5)], Reviewed, Some("c"), Some("c")),
+            (&[("b", 5)], Waived, None, Some("c")),
+        ] {
+            let rounds = listed.iter().map(|(job, round)| (KnownJobs::hide(job), *round)).collect();
+            let (known, mut heir) = (KnownJobs { rounds, unlisted }, KnownJobs::default());
+            heir.merge(&known);
+            assert_eq!(
+                (known.find_missing(&jobs), heir.find_missing(&jobs)),
+                (missing, missing_at_heir)
+            );
+        }
+    }
 
     #[test]
     fn only_a_later_import_from_a_witness_covers_a_job() {

@@ -46,7 +46,11 @@ pub struct CertificateFiles {
     /// A pipe can be read only once.
     has_pipe: bool,
     state: Mutex<FileState>,
+    peers: OnceLock<Box<PeerCheck>>,
 }
+
+/// Returns why the peers of a process would reject a chain.
+type PeerCheck = dyn Fn(&[CertificateDer<'static>]) -> Option<String> + Send + Sync;
 
 struct FileState {
     current: Arc<LoadedCertificates>,
@@ -131,7 +135,19 @@ impl CertificateFiles {
         }
         let state = Mutex::new(FileState { current, read_at: Instant::now(), rejection: None });
         let has_pipe = !key.into_iter().chain([chain]).all(Path::is_file);
-        Ok(Self { flag, chain: chain.to_owned(), key: key.map(Path::to_owned), has_pipe, state })
+        Ok(Self {
+            flag,
+            chain: chain.to_owned(),
+            key: key.map(Path::to_owned),
+            has_pipe,
+            state,
+            peers: OnceLock::new(),
+        })
+    }
+
+    /// Keeps the certificate in use as long as it passes this check and its renewal does not.
+    pub fn check_renewals(&self, check: Box<PeerCheck>) {
+        self.peers.get_or_init(|| check);
     }
 
     /// Returns the newest usable version. It stays the same value until the files change.
@@ -159,9 +175,17 @@ impl CertificateFiles {
     fn reread(&self, state: &mut FileState) {
         let (flag, known) = (self.flag, Some(&state.current));
         let read = read_files(flag, &self.chain, self.key.as_deref(), known).and_then(|new| {
-            let why = new.find_invalid_date();
-            let why = why.filter(|_| state.current.find_invalid_date().is_none());
-            why.map_or(Ok(new), |why| Err(why.to_owned()))
+            let find_fault = |own: &LoadedCertificates| {
+                let of_peers = || self.peers.get()?(&own.chain);
+                own.find_invalid_date().map(str::to_owned).or_else(of_peers)
+            };
+            if Arc::ptr_eq(&new, &state.current) {
+                return Ok(new);
+            }
+            let outdated =
+                new.find_invalid_date().filter(|_| state.current.find_invalid_date().is_none());
+            let rejected = || find_fault(&new).filter(|_| find_fault(&state.current).is_none());
+            outdated.map(str::to_owned).or_else(rejected).map_or(Ok(Arc::clone(&new)), Err)
         });
         match &read {
             Ok(new) if !Arc::ptr_eq(new, &state.current) => {

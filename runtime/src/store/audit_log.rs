@@ -5,7 +5,7 @@ use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 
 use super::db::{FACTS, on};
-use super::{Store, StoreError, from_db, to_db};
+use super::{Store, StoreError, from_db};
 
 /// An audit event. It never contains secrets or payloads.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -53,7 +53,7 @@ impl Store {
     ///
     /// Failures of the database.
     pub async fn facts_since(&self, seq: u64, limit: u32) -> Result<Vec<AuditEntry>, StoreError> {
-        let (seq, limit) = (to_db(seq)?, i64::from(limit));
+        let (seq, limit) = (super::to_bound(seq), i64::from(limit));
         let sql = self.settled(
             "SELECT seq, at_ms, job, actor, predicate, body FROM facts
              WHERE seq > $1{} ORDER BY seq LIMIT $2",
@@ -104,7 +104,7 @@ impl Store {
         seq: u64,
         limit: u32,
     ) -> Result<Vec<AuditEntry>, StoreError> {
-        let (seq, limit) = (to_db(seq)?, i64::from(limit));
+        let (seq, limit) = (super::to_bound(seq), i64::from(limit));
         let sql = self.settled(
             "SELECT seq, at_ms, job, actor, predicate, body FROM facts
              WHERE job = $1 AND seq > $2{} ORDER BY seq LIMIT $3",
@@ -126,6 +126,22 @@ impl Store {
             sqlx::query_scalar(sql).bind(job).bind(predicate).fetch_optional(db).await?
         });
         at.map(from_db).transpose()
+    }
+
+    /// Returns the number of a job's rounds up to its newest event with this `predicate`, or 0 if it has none.
+    ///
+    /// # Errors
+    /// Failures of the database.
+    #[doc(hidden)]
+    pub async fn count_rounds(&self, job: &str, predicate: &str) -> Result<u64, StoreError> {
+        let sql = "SELECT seq, at_ms, job, actor, predicate, body FROM facts
+                   WHERE job = $1 AND predicate = $2 ORDER BY seq DESC LIMIT 1";
+        let row: Option<AuditRow> = on!(self.db().await?.conn(), |db| {
+            sqlx::query_as(sql).bind(job).bind(predicate).fetch_optional(db).await?
+        });
+        let round =
+            row.map(logged).transpose()?.and_then(|entry| entry.fact.body["round"].as_u64());
+        Ok(round.map_or(0, |round| round.saturating_add(1)))
     }
 
     /// When the last step of a job was logged, in ms since 1970: a rejection is none.

@@ -12,7 +12,6 @@ use super::audit_log::{AuditEntry, AuditRow, logged};
 use super::detectors::location;
 use super::{
     BLOBS, BUSY, DATABASE, MOVED, StoreError, blocking, from_db, make_dir, open_private, sync_dir,
-    to_db,
 };
 use crate::clock::os_rng;
 
@@ -71,7 +70,7 @@ pub fn is_embedded(dir: &Path) -> bool {
 pub async fn audit_events(dir: &Path, seq: u64, limit: u32) -> Result<Vec<AuditEntry>, StoreError> {
     let sql = "SELECT seq, at_ms, job, actor, predicate, body FROM facts WHERE seq > $1 ORDER BY seq LIMIT $2";
     let mut db = connect(dir, true).await?;
-    let query = sqlx::query_as(sql).bind(to_db(seq)?).bind(i64::from(limit));
+    let query = sqlx::query_as(sql).bind(super::to_bound(seq)).bind(i64::from(limit));
     let rows: Vec<AuditRow> = query.fetch_all(&mut db).await?;
     db.close().await?;
     rows.into_iter().map(logged).collect()

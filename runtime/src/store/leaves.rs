@@ -114,7 +114,7 @@ impl Store {
         type EnteredRow = (i64, i64, String, String, String, String, Vec<u8>);
         let sql = "SELECT seq, at_ms, job, actor, predicate, body, leaf FROM facts
                    WHERE seq > $1 AND leaf IS NOT NULL ORDER BY seq LIMIT $2";
-        let (seq, limit) = (to_db(seq)?, i64::from(limit));
+        let (seq, limit) = (super::to_bound(seq), i64::from(limit));
         let rows: Vec<EnteredRow> = on!(self.db().await?.conn(), |db| {
             sqlx::query_as(sql).bind(seq).bind(limit).fetch_all(db).await?
         });

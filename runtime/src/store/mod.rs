@@ -712,6 +712,11 @@ fn to_db(n: u64) -> Result<i64, StoreError> {
     i64::try_from(n).map_err(|_| StoreError::BadNumber)
 }
 
+/// Converts a bound of a query, which a caller may have chosen. No stored number is greater.
+fn to_bound(n: u64) -> i64 {
+    i64::try_from(n).unwrap_or(i64::MAX)
+}
+
 fn from_db(n: i64) -> Result<u64, StoreError> {
     u64::try_from(n).map_err(|_| StoreError::BadNumber)
 }

@@ -23,6 +23,9 @@ pub(crate) struct AuthorityDescription {
     /// What a successor knows of the jobs before its time.
     #[serde(skip_serializing_if = "Option::is_none")]
     inheritance: Option<Inheritance>,
+    /// Whether it was recovered from a backup or a copy.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    recovered: bool,
     /// The limit of each privacy budget, if the operator has set one.
     #[serde(skip_serializing_if = "Option::is_none")]
     max_epsilon: Option<f64>,
@@ -44,7 +47,8 @@ pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<Auth
     if let Some(own) = inheritance.as_mut().filter(|_| authority.is_history_incomplete) {
         own.waived_ms = now_ms();
     }
-    Json(AuthorityDescription { answer, needs_review, inheritance, max_epsilon })
+    let recovered = authority.parties().first_epoch > 0;
+    Json(AuthorityDescription { answer, needs_review, inheritance, recovered, max_epsilon })
 }
 
 /// `GET /v1/authority/successions`, oldest first.

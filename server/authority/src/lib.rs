@@ -30,6 +30,7 @@ mod jobs;
 pub mod key_chunks;
 mod key_posts;
 mod keys;
+mod known_jobs;
 mod log_evidence;
 mod members;
 pub mod operations;
@@ -99,7 +100,7 @@ use quorate_service::retention::RetentionClock;
 use quorate_service::{audit_log, openapi, routes};
 use tokio::net::TcpListener;
 
-use crate::records::{IDENTITY, NAME, TENANT};
+use crate::records::{IDENTITY, JOB, NAME, TENANT};
 use members::Members;
 
 /// Settings of an authority.
@@ -124,9 +125,6 @@ pub struct AuthorityConfig {
     /// Limits of its HTTP side.
     pub limits: Limits,
 }
-
-/// Kind of the machines of jobs in rounds.
-const JOB: &str = "authority-job";
 
 /// What all routes share.
 pub(crate) struct Authority {
@@ -360,8 +358,8 @@ async fn serve_store(
         Arc::new(Authority {
             config: config.clone(),
             driver: driver_of(driver(JOB), &accountant),
-            vertical: driver_of(driver("vertical-authority-job"), &accountant),
-            payments: driver_of(driver("payments-authority-job"), &accountant),
+            vertical: driver_of(driver(records::VERTICAL_JOB), &accountant),
+            payments: driver_of(driver(records::PAYMENTS_JOB), &accountant),
             prepared: payments::Recent::default(),
             ledgers: Arc::clone(&accountant),
             companions: Arc::clone(&companions),
@@ -432,6 +430,12 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
     Routes::new(guard)
         .on(M::GET, "/v1/authority", all, about::about)
         .on(M::GET, "/v1/authority/successions", all, about::successions)
+        .on(
+            M::GET,
+            "/v1/authority/jobs",
+            &[Right::Operator, Right::Observer, Right::Party],
+            known_jobs::list,
+        )
         // The request proves itself: by an invitation, or by the keys before.
         .on(M::POST, "/v1/enrollments", all, enrollments::enroll)
         .on(M::GET, "/v1/authority/encapsulation-key", all, encapsulations::key)

@@ -41,6 +41,10 @@ pub fn list() -> Vec<Operation> {
             "GET /v1/authority/successions",
             "Returns the authority's earlier keys, each with its signature on the next key",
         ),
+        fetch(
+            "GET /v1/authority/jobs",
+            "Returns hashes of the jobs that the authority took part in or has taken over",
+        ),
         exchange("POST /v1/enrollments", "Enrols the keys of a party or of the aggregator"),
         fetch("GET /v1/authority/encapsulation-key", "Returns the authority's signed X-Wing key"),
         submit("POST /v1/encapsulations", "Moves a party to hybrid keys with this authority")

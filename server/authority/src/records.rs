@@ -3,6 +3,14 @@
 
 pub(crate) use quorate_service::records::RELEASED_KEY;
 
+/// Kind of the machines of horizontal jobs.
+pub(crate) const JOB: &str = "authority-job";
+/// Kind of the machines of vertical jobs.
+pub(crate) const VERTICAL_JOB: &str = "vertical-authority-job";
+/// Kind of the machines of payments jobs.
+pub(crate) const PAYMENTS_JOB: &str = "payments-authority-job";
+/// Kind of the record with the jobs that a successor has taken over.
+pub(crate) const INHERITED_JOBS: &str = "inherited-jobs";
 /// Its keys: one record.
 pub(crate) const IDENTITY: &str = "authority";
 /// Kind of the records with whose store it is: its name, and under [`TENANT`] its tenant.

@@ -13,7 +13,7 @@ use quorate_protocols::round::authority::Directory as _;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use quorate_runtime::api::{Finding, ListedParty};
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::joining::Inheritance;
+use quorate_runtime::internal::joining::{Inheritance, KnownJobs};
 use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
@@ -23,7 +23,7 @@ use serde_json::json;
 use super::companions::{self, DifferencingGuard};
 use super::members::Members;
 use super::records::{HISTORY_INCOMPLETE, INVITED_AGGREGATOR, NAME, SUCCESSOR, TENANT};
-use super::{Authority, SharedAuthority, recovery};
+use super::{Authority, SharedAuthority, known_jobs, recovery};
 
 const REMEDY: &str = "stop the authority and run `quorate authority review --store DIR`";
 
@@ -46,7 +46,7 @@ pub(crate) struct ReviewDecisions {
     /// The parties of those authorities, with their organisations.
     pub(crate) listed: Vec<ListedParty>,
     /// Whose jobs those authorities know. Empty unless their budgets are taken over, too.
-    pub(crate) inheritance: Inheritance,
+    pub(crate) inheritance: (Inheritance, KnownJobs),
     /// Parties that were removed, or whose keys have changed.
     pub remove: Vec<Name>,
     /// Whether the keys of all other parties are still valid.
@@ -170,7 +170,8 @@ pub(crate) async fn review(
             batch = batch.and(companions::write_review_time(now_ms()));
         }
         if let Some(mut known) = load_inheritance(store).await? {
-            known.merge(inheritance);
+            known.merge(&inheritance.0);
+            batch = batch.and(known_jobs::inherit(store, &inheritance.1, is_accepted).await?);
             if is_accepted {
                 known.waived_ms = now_ms();
             }
@@ -309,7 +310,7 @@ mod tests {
         let other =
             AuthorityHistory { name: name("auth-2"), tenant, parties, aggregator: None, sums };
         ReviewDecisions {
-            inheritance: Inheritance::default(),
+            inheritance: Default::default(),
             others: vec![other],
             listed: Vec::new(),
             remove: Vec::new(),

@@ -30,7 +30,7 @@ joining: false
 # A party's CronJob. The deadline of a run includes its wait for a job. `quorate month` has its own `deadline` instead.
 cron:
   schedule: ""
-  timeZone: ""
+  timeZone: UTC
   deadlineSeconds: 21600
 
 # With `folder`, a party's CronJob runs `quorate month` there. The folder is on one of `volumeMounts`, must be writable, and has
@@ -78,7 +78,8 @@ tls:
   existingSecret: ""
 
 # Secret for mutual TLS, with the keys tls.crt and tls.key. Every command in the pod presents them, and so does the
-# ServiceMonitor. A service also needs the key ca.crt, with the roots of its clients. A renewed Secret needs no restart.
+# ServiceMonitor. A renewed Secret needs no restart. A service reads the roots of its clients from the key ca.crt,
+# unless `settings.tls-client-ca` names a file in `volumes`. Name one with cert-manager, which overwrites ca.crt.
 mutualTls:
   existingSecret: ""
 

@@ -11,6 +11,7 @@ use quorate_tests::testbed::{
 };
 use serde_json::Value;
 
+mod alignment;
 mod audit;
 mod bad_models;
 mod bound;
@@ -28,6 +29,7 @@ mod invitations;
 mod job_keys;
 mod login;
 mod messages;
+mod month_checks;
 mod monthly;
 mod monthly_windows;
 mod operations;

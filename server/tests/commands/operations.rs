@@ -206,5 +206,7 @@ mod external {
         assert!(!world.log("a").contains("another root"));
         shell(&world, create);
         wait_until("the warning", || world.log("a").contains("another root"));
+        world.run("token list --token token");
+        assert!(world.fail("doctor --store a").contains("CERTIFICATE_REJECTED"));
     }
 }

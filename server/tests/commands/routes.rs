@@ -289,6 +289,128 @@ async fn every_route_is_for_the_roles_of_the_stored_table() {
     );
 }
 
+/// The edges of every type of number, and values beyond them.
+const EXTREMES: [&str; 12] = [
+    "0",
+    "-1",
+    "255",
+    "65535",
+    "4294967295",
+    "4294967296",
+    "9223372036854775807",
+    "9223372036854775808",
+    "18446744073709551615",
+    "18446744073709551616",
+    "1e308",
+    "1e-320",
+];
+
+/// Returns a JSON text for each extreme in each number of `body`, down to its tables.
+fn vary_numbers(body: &Value) -> Vec<String> {
+    let list = |value: &Value| {
+        Vec::from_iter(value.as_object().into_iter().flatten().map(|(key, _)| format!("/{key}")))
+    };
+    let nested = |outer: String| {
+        let inner = Vec::from_iter(
+            list(body.pointer(&outer).unwrap()).iter().map(|key| format!("{outer}{key}")),
+        );
+        inner.into_iter().chain([outer])
+    };
+    let numbers =
+        list(body).into_iter().flat_map(nested).filter(|at| body.pointer(at).unwrap().is_number());
+    let vary = |at: String| {
+        let mut body = body.clone();
+        *body.pointer_mut(&at).unwrap() = "EXTREME".into();
+        EXTREMES.map(|number| body.to_string().replace("\"EXTREME\"", number))
+    };
+    numbers.flat_map(vary).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_number_from_a_caller_gives_status_500() {
+    let dir = tempfile::tempdir().unwrap();
+    let authority = run_authority(&dir.path().join("auth"), AccessSetup::default()).await;
+    let aggregator = run_aggregator(
+        &dir.path().join("agg"),
+        vec![authority.url.clone()],
+        AccessSetup::default(),
+    )
+    .await;
+    let sum = json!({ "title": "t", "max_parties": 3, "quorum": 3, "sum": { "dim": 1, "max_abs": 9, "rounds": 1 } });
+    let mut job = String::new();
+    until(async || {
+        job = aggregator.post("/v1/jobs", sum.clone()).await["job"]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned();
+        !job.is_empty()
+    })
+    .await;
+    let (client, mut faults, mut count) = (Client::new(), Vec::new(), 0);
+    for (service, description) in [
+        (&aggregator, include_str!("../../../docs/openapi/aggregator.json")),
+        (&authority, include_str!("../../../docs/openapi/authority.json")),
+    ] {
+        let description: Value = serde_json::from_str(description).unwrap();
+        let mut requests = Vec::new();
+        for (path, methods) in description["paths"].as_object().unwrap() {
+            for (method, operation) in methods.as_object().unwrap() {
+                let parameters = operation["parameters"].as_array().into_iter().flatten();
+                let numeric = parameters.filter(|own| {
+                    own["schema"]["type"] == "integer" || own["schema"]["type"] == "number"
+                });
+                for (name, number) in numeric
+                    .flat_map(|own| EXTREMES.map(|number| (own["name"].as_str().unwrap(), number)))
+                {
+                    let varied = path.replace(&format!("{{{name}}}"), number);
+                    let varied =
+                        if varied == *path { format!("{path}?{name}={number}") } else { varied };
+                    requests.push((method, filled(&varied, &job), String::new()));
+                }
+                let examples =
+                    operation["requestBody"]["content"]["application/json"]["examples"].as_object();
+                let mut bodies = Vec::from_iter(
+                    examples.into_iter().flatten().map(|(_, own)| own["value"].clone()),
+                );
+                match (method.as_str(), path.as_str()) {
+                    ("post", "/v1/tokens") => {
+                        bodies.push(json!({ "name": "NAME", "role": "observer", "days": 1 }))
+                    }
+                    ("post", "/v1/invitations") => {
+                        bodies.push(json!({ "name": "NAME", "role": "party", "days": 1 }))
+                    }
+                    _ => {}
+                }
+                requests.extend(
+                    bodies.iter().flat_map(vary_numbers).map(|body| (method, path.clone(), body)),
+                );
+            }
+        }
+        for (method, path, body) in requests {
+            count += 1;
+            let body = body.replace("NAME", &format!("n{count}"));
+            let request = client
+                .request(method.to_uppercase().parse().unwrap(), format!("{}{path}", service.url));
+            let request =
+                request.bearer_auth(&service.operator).header("content-type", "application/json");
+            // A request that waits for news has passed its checks.
+            let sent = tokio::time::timeout(
+                std::time::Duration::from_secs(if path.contains("wait_ms") { 1 } else { 600 }),
+                request.body(body.clone()).send(),
+            );
+            let Ok(answer) = sent.await else { continue };
+            let answer = answer.unwrap_or_else(|error| panic!("{method} {path} {body}: {error}"));
+            let status = answer.status();
+            if status.is_server_error() && status != 503
+                || !status.is_success() && answer.text().await.unwrap().contains("damaged")
+            {
+                faults.push(format!("{status}: {method} {path} {body}"));
+            }
+        }
+    }
+    assert!(count > 1000 && faults.is_empty(), "{count} requests:\n{}", faults.join("\n"));
+}
+
 /// Services on loopback admit everybody until the first invitation or token, which must take nothing from those who used them.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_invitation_takes_neither_the_aggregator_nor_its_jobs_away() {

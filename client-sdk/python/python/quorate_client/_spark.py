@@ -8,7 +8,6 @@ identity and store stay on the driver.
 from __future__ import annotations
 
 import os
-import re
 import secrets
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
@@ -16,6 +15,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import Any
+from urllib.parse import parse_qsl, urlencode, urlsplit
 
 import pyarrow as pa
 import pyarrow.fs
@@ -43,8 +43,7 @@ class _Folder:
 
     @cached_property
     def _parsed(self) -> tuple[Any, str]:
-        # Spark calls the same buckets `s3a`.
-        system, path = pyarrow.fs.FileSystem.from_uri(re.sub("^s3a://", "s3://", self.uri))
+        system, path = pyarrow.fs.FileSystem.from_uri(self.uri)
         return system, path.rstrip("/")
 
     def locate(self, name: str) -> tuple[Any, str]:
@@ -190,6 +189,36 @@ def _qualify(session: Any, folder: str) -> str:
     return str(system.makeQualified(path).toUri().toASCIIString())
 
 
+def _follow_hadoop(session: Any, folder: str) -> str:
+    """Returns an `s3a` folder as PyArrow names it, at the endpoint that Hadoop uses for its bucket."""
+    parts = urlsplit(folder)
+    if parts.scheme != "s3a":
+        return folder
+    options = dict(parse_qsl(parts.query))
+    if "endpoint_override" in options:
+        return "s3" + folder[len("s3a") :]
+    if not hasattr(session, "_jsc"):
+        raise TypeError(
+            f"Spark Connect does not tell Hadoop's endpoint for {folder}; write s3:// for AWS, and add "
+            "?endpoint_override=HOST:PORT for another server"
+        )
+    hadoop = session._jsc.hadoopConfiguration()
+
+    def read(name: str) -> str:
+        own = hadoop.get(f"fs.s3a.bucket.{parts.netloc}.{name}")
+        return str(own or hadoop.get(f"fs.s3a.{name}") or "").strip()
+
+    # PyArrow would otherwise follow these variables.
+    is_diverted = any(map(os.environ.get, ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"]))
+    if endpoint := read("endpoint") or ("s3.amazonaws.com" if is_diverted else ""):
+        scheme, _, host = endpoint.rpartition("://")
+        default = "http" if read("connection.ssl.enabled").lower() == "false" else "https"
+        options = {"endpoint_override": host.rstrip("/"), "scheme": scheme or default, **options}
+    if region := read("endpoint.region"):
+        options.setdefault("region", region)
+    return parts._replace(scheme="s3", query=urlencode(options)).geturl()
+
+
 def _choose_work(session: Any) -> str:
     if checkpoints := session.conf.get("spark.checkpoint.dir", None):
         return _qualify(session, checkpoints)
@@ -208,6 +237,7 @@ def pin_frame(
     """Fixes the rows of a frame for a `with` block. Yields their sample, and the function that asks their shards."""
     place = _choose_work(frame.sparkSession) if work is None else os.fspath(work)
     place = place if ":/" in place else os.path.abspath(os.path.expanduser(place))
+    place = _follow_hadoop(frame.sparkSession, place)
     folder = _Folder(place, secrets.token_bytes(32), f"quorate-{secrets.token_hex(8)}")
     system, path = folder.locate("")
     # `create_dir` accepts an existing folder, whose files would then be erased with ours.

@@ -13,6 +13,7 @@ enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `
 the default is `num-examples`, and it must equal the strategy's `weighted_by_key`. With two banks, each learns the
 other's mean, so both must set `quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by
 commas, so that the server cannot leave one out. `quorate-clip` is the only `clip` that the bank accepts.
+Every other argument of `Party` is a key too, such as `quorate-store-key`, `quorate-rollback-guard` or `quorate-min-k`.
 The server chooses the jobs, but none of these settings.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
@@ -363,14 +364,36 @@ def _party(context: Context) -> Party:
         raise KeyError(
             "the node_config of this SuperNode has no quorate-store, the folder of its party's store"
         )
-    name, aggregator = config.get("quorate-name"), config.get("quorate-aggregator")
-    return Party(
-        str(store),
-        name=None if name is None else str(name),
-        aggregator=None if aggregator is None else str(aggregator),
-        authorities=_read_list(context, "quorate-authorities"),
-        seen_alone=str(config.get("quorate-seen-alone", "")).lower() in ("1", "true", "yes"),
-    )
+    settings: dict[str, Any] = {"seen_alone": False}
+    for name, parameter in inspect.signature(Party).parameters.items():
+        key = "quorate-" + name.replace("_", "-")
+        if key in config and name not in ("store", "on_event"):
+            settings[name] = _read_setting(context, key, str(parameter.annotation))
+    return Party(str(store), **settings)
+
+
+def _read_setting(context: Context, key: str, annotation: str) -> object:
+    """Returns a setting of the `node_config` in the type that `Party` declares, also if it is written as text."""
+    text, kind = str(context.node_config[key]), annotation.partition(" ")[0]
+    truths = {
+        "1": True,
+        "true": True,
+        "yes": True,
+        "0": False,
+        "false": False,
+        "no": False,
+        "": False,
+    }
+    try:
+        if kind == "bool":
+            return truths[text.lower()]
+        if kind in ("int", "float"):
+            return int(text) if kind == "int" else float(text)
+    except (KeyError, ValueError):
+        raise ValueError(
+            f"{key} is {text!r} in the node_config; write a value of the type {kind}"
+        ) from None
+    return _read_list(context, key) if kind.startswith("tuple") else text
 
 
 @dataclass(frozen=True)

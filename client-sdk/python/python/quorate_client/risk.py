@@ -127,7 +127,9 @@ class RiskCounts:
 
 def _spell_keys(column: str, cells: list[str | None], matching: int) -> list[str | None]:
     """Returns the keys in the spelling that all parties hash, with `None` for a missing one."""
-    return _core.identify_keys(column, cells) if matching > 1 else list(map(_spell_as_before, cells))
+    return (
+        _core.identify_keys(column, cells) if matching > 1 else list(map(_spell_as_before, cells))
+    )
 
 
 def _spell_as_before(cell: str | None) -> str | None:
@@ -285,7 +287,10 @@ def look_up_risk(
     seen = np.searchsorted(
         np.array([table.known for table in ordered], times.dtype), times, "right"
     )
-    names = {rule: _spell_keys(ordered[0].key, list(positions), rule) for rule in {own.matching for own in ordered}}
+    names = {
+        rule: _spell_keys(ordered[0].key, list(positions), rule)
+        for rule in {own.matching for own in ordered}
+    }
     has_key = np.array([name is not None for name in names[ordered[-1].matching]], dtype=bool)
     is_known = (seen >= periods) & ~np.isnat(times) & has_key[keys]
     is_late = is_known & (times >= _find_expiries(ordered, periods)[seen - 1])

@@ -53,7 +53,8 @@ class JoinedModel(_PackedModel):
             tables: One frame or file for each party. Frames with the same columns need the order of the training.
         """
         first, count = 1 + len(self.document["identifiers"]), len(self.document["outputs"])
-        cells = [[cell or "nan" for cell in line[first:-1]] for line in self._predict(tables)]
+        lines = self._predict(tables)
+        cells = [[cell or "nan" for cell in line[first : first + count]] for line in lines]
         values = np.array(cells, dtype=np.float64).reshape(-1, count)
         if count > 1:
             return values
@@ -61,7 +62,8 @@ class JoinedModel(_PackedModel):
 
     def notes(self, tables: Sequence[Any]) -> list[str]:
         """Returns for each row why it has no score, or only that of its own columns. Other rows get `""`."""
-        return [line[-1] for line in self._predict(tables)]
+        place = 1 + len(self.document["identifiers"]) + len(self.document["outputs"])
+        return [line[place] for line in self._predict(tables)]
 
     def _predict(self, tables: Sequence[Any]) -> list[list[str]]:
         return _predict(self.document, [(f"bank-{at}", one) for at, one in _number(tables)])

@@ -1,13 +1,15 @@
 //! Loads what a party's store says about a job, sets its price, and applies the rules.
 
+use quorate_crypto::dp::account::sigma_for_zcdp;
+use quorate_crypto::merkle::Hash;
 use quorate_models::internal::is_month;
 use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::{AcceptancePolicy, Manifest};
-use quorate_protocols::policy::MOST_EPSILON;
+use quorate_protocols::policy::{Charge, MOST_EPSILON, Mechanism, NoiseSpec, OWNER_DELTA, Unit};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
-use quorate_runtime::internal::{ChargeTerms, StoredForest, list_limits};
+use quorate_runtime::internal::{ChargeTerms, RowBudget, StoredForest, list_limits};
 
 use super::rules::{self, Rule, StoredFacts, find_own_noise_factor};
 use crate::accountant::{Accountant, BudgetError};
@@ -15,7 +17,10 @@ use crate::party::owner_rules::OwnerRules;
 use crate::party::records::SEALED_MODEL;
 use crate::party::{DEFAULT_DATA_SET, PartyError};
 use crate::store::Store;
-use crate::table_memory::find_excess_trainings;
+use crate::table_memory::{find_excess_trainings, find_lost_trainings};
+
+/// No useful model costs less.
+const LEAST_EPSILON: f64 = 0.1;
 
 /// Everything from which a party decides about a job, besides the manifest.
 pub(super) struct Gate<'a> {
@@ -68,9 +73,8 @@ impl Gate<'_> {
             return Ok(terms);
         }
         terms.factor = find_own_noise_factor(job).filter(|_| owner.counts_own_noise());
-        if let Some((budgets, level)) = owner.list_budgets()?.zip(owner.level()) {
-            let epsilon = level.epsilon().min(owner.max_epsilon.unwrap_or(MOST_EPSILON));
-            terms.budgets = budgets.load(self.store, epsilon).await?;
+        terms.budgets = load_budgets(owner, self.store).await?;
+        if !terms.budgets.is_empty() {
             return Ok(terms);
         }
         // Only a job without `format = 2` at a party without such rules may set the total itself.
@@ -90,10 +94,8 @@ impl Gate<'_> {
         job: &Manifest,
     ) -> Result<Option<Rejection>, PartyError> {
         let (owner, trainings) = (self.owner, job.workload.count_sealed_trainings());
-        if let Some((budgets, most)) = owner.list_budgets()?.zip(owner.most_trainings())
-            && trainings > 0
-        {
-            return Ok(find_excess_trainings(self.store, &budgets, trainings, most).await?);
+        if trainings > 0 && owner.decision().is_some() {
+            return find_excess_of_trainings(owner, self.store, trainings).await;
         }
         let rounds = match &job.workload {
             Workload::Payments(spec) => u32::from(spec.has_kept_forest()),
@@ -106,10 +108,73 @@ impl Gate<'_> {
         }
         // One round with this noise costs as much as all rounds.
         charge.noise.multiplier /= f64::from(rounds).sqrt();
-        match self.accountant.check(self.store, &charge).await {
-            Ok(()) => Ok(None),
-            Err(BudgetError::Refused(rejection)) => Ok(Some(rejection)),
-            Err(BudgetError::Store(error)) => Err(error.into()),
-        }
+        find_excess_of_noise(self.accountant, self.store, &charge).await
     }
+}
+
+/// Returns the budgets of the owner's decision that a run draws on.
+async fn load_budgets(owner: &OwnerRules, store: &Store) -> Result<Vec<RowBudget>, PartyError> {
+    let Some((budgets, level)) = owner.list_budgets()?.zip(owner.level()) else {
+        return Ok(Vec::new());
+    };
+    budgets.load(store, level.epsilon().min(owner.max_epsilon.unwrap_or(MOST_EPSILON))).await
+}
+
+async fn find_excess_of_trainings(
+    owner: &OwnerRules,
+    store: &Store,
+    trainings: u64,
+) -> Result<Option<Rejection>, PartyError> {
+    let Some((budgets, most)) = owner.list_budgets()?.zip(owner.most_trainings()) else {
+        return Ok(None);
+    };
+    Ok(find_excess_trainings(store, &budgets, trainings, most).await?)
+}
+
+async fn find_excess_of_noise(
+    accountant: &Accountant,
+    store: &Store,
+    charge: &Charge,
+) -> Result<Option<Rejection>, PartyError> {
+    match accountant.check(store, charge).await {
+        Ok(()) => Ok(None),
+        Err(BudgetError::Refused(rejection)) => Ok(Some(rejection)),
+        Err(BudgetError::Store(error)) => Err(error.into()),
+    }
+}
+
+/// Prices the cheapest job of a month as the gate does, and changes nothing. That job is one sealed training, or has
+/// epsilon 0.1 if the `owner` requires noise.
+///
+/// # Errors
+/// [`PartyError::Refused`] with the code that the job would get; failures of the store.
+pub async fn check_month(owner: &OwnerRules, store: &Store) -> Result<(), PartyError> {
+    let data_set = owner.data_set()?;
+    if !owner.requires_noise() {
+        let excess = match owner.decision() {
+            Some(_) => find_excess_of_trainings(owner, store, 1).await?,
+            None => find_lost_trainings(store, data_set.as_str(), owner.most_trainings()).await?,
+        };
+        return excess.map_or(Ok(()), |why| Err(why.into()));
+    }
+    let limits = list_limits(store).await?;
+    let stored = limits.get(data_set.as_str()).copied();
+    // A flag raises a limit of an earlier flag, but reopens no closed budget.
+    let limit = stored.filter(|own| *own == 0.0).or(owner.max_epsilon).or(stored);
+    let (job, accountant) = (Hash([0; 32]), Accountant::new(limit, Some(data_set.clone())));
+    accountant.bind(
+        job,
+        ChargeTerms { budgets: load_budgets(owner, store).await?, ..ChargeTerms::default() },
+    );
+    let noise = NoiseSpec {
+        unit: Unit::Record,
+        mechanism: Mechanism::Gaussian,
+        multiplier: sigma_for_zcdp(LEAST_EPSILON, 1, OWNER_DELTA),
+        clip: 1.0,
+        epsilon: BudgetLimit::SetByOwner.encode(),
+        delta: OWNER_DELTA,
+        data_set,
+    };
+    let excess = find_excess_of_noise(&accountant, store, &Charge { job, round: 0, noise }).await?;
+    excess.map_or(Ok(()), |why| Err(why.into()))
 }

@@ -15,6 +15,7 @@ use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::rejection::{Code, Rejection};
 
 use self::gate::Gate;
+pub use self::gate::check_month;
 use self::rules::RULES;
 pub(super) use self::rules::check_verifiable;
 use super::job::JoinedJob;

@@ -64,6 +64,13 @@ const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;
 /// 2^-[`SCORE_BITS`]: the unit of scores.
 const SCORE_UNIT: f64 = 1.0 / (1u64 << SCORE_BITS) as f64;
 
+/// Returns exact trees with the default settings.
+pub(crate) fn plan_exact_trees(
+    schema: quorate_protocols::workload::Schema,
+) -> quorate_protocols::workload::Workload {
+    BoostSpec::default_for(schema).with_exact_defaults().into()
+}
+
 /// The trees of a state.
 ///
 /// # Errors

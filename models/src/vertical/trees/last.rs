@@ -12,7 +12,7 @@ use quorate_protocols::fedv::linear::{RESIDUAL_BITS, TARGET_CLIP, Targets};
 use quorate_protocols::fedv::trees::grow::estimate_tree_fit;
 use quorate_protocols::fedv::trees::leaf_sigma;
 use quorate_protocols::workload::{
-    BoostSpec, Column, ColumnKind, DEFAULT_CODE, RealTarget, Schema, TargetKind, VerticalSpec,
+    Column, ColumnKind, DEFAULT_CODE, RealTarget, Schema, TargetKind, VerticalSpec,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -213,7 +213,7 @@ impl LastModel {
             seen.iter().copied().filter(|row| readable.contains(row)).take(COMPARED_ROWS),
         );
         let (trainer, known) = prepare(table, spec, &seen, &vec![0.0; seen.len()])?;
-        let workload = BoostSpec::default_for(trainer.schema).with_exact_defaults().into();
+        let workload = crate::learn::boost::plan_exact_trees(trainer.schema);
         let new = read_rows(table, own, rows, &vec![0.0; rows.len()])?;
         leanings(&workload, &DEFAULT_CODE, &alone(&workload, &DEFAULT_CODE, &known)?, &new)
     }

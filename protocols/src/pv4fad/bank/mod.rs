@@ -3,6 +3,7 @@
 //! All its answers are functions of its keys and of what it is asked, so a repeated question gets
 //! the same bytes, and a second question under one label is refused.
 
+pub(crate) mod counts;
 mod strict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,8 @@ use rand_core::SeedableRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::counting::{RowLimit, rate_rows};
+use self::counts::rate_rows;
+use super::counting::RowLimit;
 use super::messages::{
     Account, CellSums, FlagAsk, FlagPart, JoinComplete, JoinEnd, JoinPart, JoinRow, NoiseAsk,
     NoiseShare, OpenAsk, OpeningRelease, Opens, PickedRows, QueryAccounts, QueryTable,

@@ -10,7 +10,7 @@ use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Books;
 use quorate_runtime::api::AuthorityInfo;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::joining::{Inheritance, InheritanceAnswer};
+use quorate_runtime::internal::joining::{Inheritance, InheritanceAnswer, KnownJobs};
 use quorate_runtime::internal::{Standby, StoreOwner, find_orphaned_token, has_terms};
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
@@ -67,7 +67,7 @@ pub(super) enum Recovery {
     /// Make a new authority the successor of one that is retired.
     ///
     /// Parties that had jobs with the retired authority require this step. The command takes over the spent privacy budgets and
-    /// the history of sums. Parties reject a successor that did so before their last job, so repeat the command in that case.
+    /// the history of sums. Parties reject a successor that lacks one of their jobs, so repeat the command in that case.
     /// Without --as-at, both stay closed until you run `quorate authority review` and `quorate authority accounts --in-full`.
     Succeed {
         #[command(flatten)]
@@ -311,15 +311,24 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns whose jobs the authorities at these `places` know at this moment.
-async fn fetch_inheritance(places: &[String]) -> anyhow::Result<Inheritance> {
-    let mut known = Inheritance::default();
+/// Returns which jobs the authorities at these `places` know. Parties that retired an authority with version 0.7.0 go by the time.
+async fn fetch_inheritance(places: &[String]) -> anyhow::Result<(Inheritance, KnownJobs)> {
+    let (mut times, mut jobs) = (Inheritance::default(), KnownJobs::default());
     for place in places {
-        let InheritanceAnswer { name, inheritance } = at(place)?.json("/v1/authority").await?;
-        known.merge(&inheritance);
-        known.sources.insert(name, now_ms());
+        let source = at(place)?;
+        let InheritanceAnswer { name, inheritance, .. } = source.json("/v1/authority").await?;
+        times.merge(&inheritance.unwrap_or_default());
+        match source.packed("/v1/authority/jobs").await {
+            Err(CallError::Refused { status: 404, .. }) => {
+                anyhow::bail!(
+                    "authority {name} cannot list its jobs; ask its operator to upgrade it"
+                )
+            }
+            known => jobs.merge(&known?),
+        }
+        times.sources.insert(name, now_ms());
     }
-    Ok(known)
+    Ok((times, jobs))
 }
 
 /// Returns a review that only compares with the authorities at these `places`.

@@ -175,7 +175,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
   {{- if ne .Values.role "party" }}
     {{- $args = append $args (printf "--listen=0.0.0.0:%s" (include "quorate.port" .)) }}
     {{- $args = append $args (printf "--public-url=%s" (include "quorate.url" .)) }}
-    {{- if (.Values.mutualTls).existingSecret }}
+    {{- if and (.Values.mutualTls).existingSecret (not (hasKey (.Values.settings | default dict) "tls-client-ca")) }}
       {{- $args = append $args "--tls-client-ca=/etc/quorate/client/ca.crt" }}
     {{- end }}
   {{- end }}

@@ -296,7 +296,7 @@ impl ServiceAccess {
         let tls = Arc::new(tls.trusting_clients(setup.client_roots.clone()));
         // A proxy that ends TLS shows a certificate of its own.
         let is_direct = !behind || setup.is_tls_passthrough;
-        if let Some(host) = host.filter(|host| is_direct && !tls.is_valid_for(host))
+        if let Some(host) = host.as_ref().filter(|host| is_direct && !tls.is_valid_for(host))
             && url.starts_with("https")
         {
             tracing::warn!(
@@ -307,6 +307,9 @@ impl ServiceAccess {
         let root = setup.root.clone().or_else(|| tls.root().filter(|_| is_direct));
         let root = root.filter(|_| url.starts_with("https"));
         let url_is_secure = url.starts_with("https");
+        if is_direct && url_is_secure {
+            tls.check_renewals(root.clone(), host);
+        }
         let (name, tenant) = (name.clone(), tenant.clone());
         let service = KnownService { kind, name, url, tenant, verify, root };
         let own_root = tls.root().filter(|_| url_is_secure && service.root.is_none());

@@ -287,6 +287,12 @@ pub const METRICS: &[MetricDefinition] = &[
         help: "The same in whole days.",
     },
     MetricDefinition {
+        name: "quorate_certificate_refused",
+        kind: MetricKind::Gauge,
+        labels: &[],
+        help: "1 while the process keeps a previous certificate, because its renewed file is unusable or peers would reject it.",
+    },
+    MetricDefinition {
         name: "quorate_clock_seconds",
         kind: MetricKind::Gauge,
         labels: &[],
@@ -377,6 +383,8 @@ pub fn gauge(name: &'static str, value: f64) {
 pub(crate) fn measure_process(certificates: &[CertificateStatus]) {
     gauge("quorate_clock_seconds", now_ms() as f64 / 1000.0);
     if let Some(seconds) = certificates.iter().filter_map(|own| own.seconds_left).min() {
+        let refused = certificates.iter().any(|own| own.rejection.is_some());
+        gauge("quorate_certificate_refused", refused.into());
         gauge("quorate_certificate_days", seconds.div_euclid(86_400) as f64);
         gauge("quorate_certificate_remaining_seconds", seconds as f64);
     }

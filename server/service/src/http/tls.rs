@@ -20,16 +20,16 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
-use rustls::ServerConfig;
-use rustls::client::verify_server_name;
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime};
 use rustls::server::{
     ClientHello, NoServerSessionStorage, ParsedCertificate, ResolvesServerCert,
     WebPkiClientVerifier,
 };
 use rustls::sign::CertifiedKey;
 use rustls::version::TLS13;
+use rustls::{RootCertStore, ServerConfig};
 use time::OffsetDateTime;
 
 use super::client_roots::ClientRoots;
@@ -209,6 +209,15 @@ impl Tls {
         Self { clients: roots.map(|roots| Arc::new(ClientRoots::new(roots))), ..self }
     }
 
+    /// Loads only those renewals of the operator's files that peers accept for this `host`, under the `root` that they have pinned.
+    pub(crate) fn check_renewals(&self, root: Option<Vec<u8>>, host: Option<String>) {
+        if let CertificateSource::Files(_, files) = &self.source {
+            files.check_renewals(Box::new(move |chain| {
+                find_objection(chain, root.as_deref(), host.as_deref())
+            }));
+        }
+    }
+
     /// The certificate above the service's own: what its lines name for others to trust.
     #[must_use]
     pub fn root(&self) -> Option<Vec<u8>> {
@@ -264,13 +273,6 @@ impl Tls {
         match is_due.then(|| self.source.make()) {
             Some(Ok(new)) => {
                 new.warn_of_defect();
-                if current.read_root().is_some_and(|root| Some(root) != new.read_root()) {
-                    tracing::warn!(
-                        "the new certificate has another root or self-signed key, so parties and tokens that trust the \
-                         previous one cannot connect; put the previous files back, or restart the service and issue new \
-                         invitations and tokens"
-                    );
-                }
                 *current = new;
             }
             Some(Err(error)) => tracing::warn!("cannot renew the certificate: {error:#}"),
@@ -322,13 +324,6 @@ impl Tls {
 }
 
 impl CurrentCertificate {
-    /// Returns the subject and the public key of the root, if the chain ends with one.
-    fn read_root(&self) -> Option<(Vec<u8>, Vec<u8>)> {
-        let root = self.key.cert.last().filter(|cert| is_self_issued(cert))?;
-        let (_, root) = x509_parser::parse_x509_certificate(root).ok()?;
-        Some((root.subject().as_raw().to_vec(), root.public_key().raw.to_vec()))
-    }
-
     /// This is no error, because a balancer that connects to the service may accept the certificate.
     fn warn_of_defect(&self) {
         if let Some(defect) = self.key.cert.first().and_then(find_defect) {
@@ -351,6 +346,45 @@ impl CertificateSource {
 #[must_use]
 pub fn not_after(cert: &CertificateDer<'_>) -> Option<i64> {
     read_validity(cert).map(|(_, last)| last)
+}
+
+/// Returns why peers reject a `chain`. Without a pinned `root`, they trust those of their system, which no self-signed one is among.
+fn find_objection(
+    chain: &[CertificateDer<'static>],
+    root: Option<&[u8]>,
+    host: Option<&str>,
+) -> Option<String> {
+    let (own, others) = chain.split_first()?;
+    if let Some(defect) = find_defect(own) {
+        return Some(format!("peers reject the new certificate, because {defect}"));
+    }
+    let parsed = ParsedCertificate::try_from(own).ok()?;
+    let is_trusted = root.map_or_else(
+        || !is_self_issued(own),
+        |root| {
+            let mut roots = RootCertStore::empty();
+            let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms.all;
+            roots.add(root.into()).is_ok()
+                && verify_server_cert_signed_by_trust_anchor(
+                    &parsed,
+                    &roots,
+                    others,
+                    UnixTime::now(),
+                    algorithms,
+                )
+                .is_ok()
+        },
+    );
+    if !is_trusted {
+        let why = "the new certificate has another root or self-signed key than parties and tokens trust; renew it under the \
+                   same one, or restart the service and issue new invitations and tokens";
+        return Some(why.to_owned());
+    }
+    let name = ServerName::try_from(host?).ok()?;
+    let host = name.to_str();
+    verify_server_name(&parsed, &name)
+        .err()
+        .map(|_| format!("the subjectAltName of the new certificate does not list {host}"))
 }
 
 /// Returns why the clients of parties reject a server certificate under any root, with the remedy.

@@ -16,6 +16,7 @@
 //! `format-6-linear-parts` has two parties' stores and model files after a vertical logistic training.
 //! `format-6-kept-forest` has all stores after a payments training and one scoring job.
 //! `format-6-aligning` has a vertical job whose partners have answered the label holder's queries.
+//! `format-6-0.8.0` has a bank with dated budgets, a successor with its jobs, and two model files with their scores.
 //! `format-6-succeeded` has a successor, and a bank that has retired one authority and followed the move of another.
 //! The modules `history` and `external` have the records that such a fleet does not write.
 
@@ -109,6 +110,27 @@ fn a_retirement_and_a_succession_last() -> Result<()> {
     let url = folder.serve("auth-3", "authority --name auth-3 --store auth-3 --listen 127.0.0.1:0");
     let about: Value = serde_json::from_str(&fetch(&url, "GET", "/v1/authority", "")?)?;
     assert!(about["inheritance"]["sources"]["auth-1"].is_u64(), "{about}");
+    Ok(())
+}
+
+#[test]
+fn the_records_and_model_files_of_0_8_0_open() -> Result<()> {
+    let mut folder = Testbed::new(crate::test_program());
+    tar(&["-xzf", &fixture("6-0.8.0")], folder.folder())?;
+    assert!(
+        folder
+            .run("party decide --store bank-1 --date due --json")
+            .contains(r#""since":"2099-06""#)
+    );
+    let url = folder.serve("auth-3", "authority --name auth-3 --store auth-3 --listen 127.0.0.1:0");
+    assert!(fetch(&url, "GET", "/v1/authority", "")?.contains("inheritance"));
+    for (model, tables) in [
+        ("linear", "lender-new.csv bureau-new.csv network-new.csv"),
+        ("payments", "new.csv bank1.csv bank2.csv bank3.csv"),
+    ] {
+        let stored = std::fs::read_to_string(folder.path(&format!("{model}.csv")))?;
+        assert_eq!(folder.run(&format!("predict {model}.json {tables}")), stored);
+    }
     Ok(())
 }
 

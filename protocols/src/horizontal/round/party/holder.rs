@@ -137,8 +137,8 @@ impl PartyJob {
         let scheme = self.manifest.key_making()?;
         let Some((step, waits)) = keying.open_step(&self.manifest, scheme) else {
             let key = keying.complete(&self.manifest)?;
-            let audit_event =
-                AuditEvent::job("key.accepted", format!("threshold key {}", key.id()));
+            let what = if self.manifest.is_masked() { "mask keys" } else { "threshold key" };
+            let audit_event = AuditEvent::job("key.accepted", format!("{what} {}", key.id()));
             self.key = Some(key);
             self.calling = None;
             return Ok(vec![Output::Log(audit_event)]);

@@ -1,0 +1,103 @@
+//! Tests that the checks of a month agree with its run, and that no slip renews a budget.
+
+use quorate_tests::testbed::{Testbed, text};
+use serde_json::{Value, json};
+
+use super::invented_rows::{SHORT, TRAIN, train};
+use super::sealed_models::{BANKS, assert_says, create, start};
+use super::tables::run_script;
+use super::two_commands::read;
+
+/// Trains, and removes the models, so that no later one is compared with them.
+fn train_anew(world: &mut Testbed, job: &str) {
+    train(world, job);
+    run_script("rm bank-?.json", world.folder());
+}
+
+/// Gives the first bank a month's folder, and returns the flags that follow the month's name.
+fn prepare_month(world: &Testbed, name: &str) -> String {
+    run_script(&format!("cp s.toml schema.toml; cp bank-0.csv {name}.csv"), world.folder());
+    format!("month {name} --any-dates --accept --deadline 60s")
+}
+
+#[test]
+fn the_check_of_a_month_and_the_doctor_refuse_what_the_month_refuses() {
+    let mut world = start();
+    let store = "--store bank-0";
+    let trees = format!("{TRAIN} {SHORT}");
+    let first = create(&world, &format!("{trees} --epsilon 2"));
+    let second = create(&world, &trees);
+    for job in [first, second] {
+        train_anew(&mut world, &job);
+    }
+    let budget: Value =
+        serde_json::from_str(&world.run(&format!("party budget {store} --json"))).unwrap();
+    assert_eq!(budget["sealed_trainings"], json!({ "default": 1 }));
+
+    let decide = |level: &str| format!("quorate party decide {store} --schema s.toml {level}");
+    let restore = format!(
+        "mv bank-0 original; cp -a original bank-0; rm -rf guard; quorate key rotate {store} --rollback-guard guard"
+    );
+    let guarded = format!("quorate key rotate {store} --rollback-guard guard");
+    let cases = [
+        (decide("--sealed --trainings 1"), "", "the limit is 1"),
+        (decide("--private 2"), "--epsilon 1", "its limit is 2"),
+        (
+            format!("{}; quorate party budget {store} --limit 0", decide("--private 9")),
+            "--epsilon 1",
+            "its limit is 0",
+        ),
+        (format!("{}; {guarded}; {restore}", decide("--sealed")), "", "was restored"),
+    ];
+    for (at, (script, flags, cause)) in cases.into_iter().enumerate() {
+        let (name, guard) =
+            (format!("2026-0{}", at + 1), if at == 3 { "--rollback-guard guard" } else { "" });
+        let month = prepare_month(&world, &name);
+        if at == 0 {
+            world.run(&format!("{month} --check -- --config bank-0.toml"));
+        }
+        run_script(&script, world.folder());
+        create(&world, &format!("{trees} --title {name} {flags}"));
+        for command in [
+            format!("{month} --check -- --config bank-0.toml {guard}"),
+            format!("{month} -- --config bank-0.toml {guard}"),
+            format!("doctor {store} {guard}"),
+        ] {
+            let done = world.attempt(&command);
+            assert!(!done.status.success(), "{command}");
+            assert_says(&(text(&done.stdout) + &text(&done.stderr)), &["BUDGET_SPENT", cause]);
+        }
+    }
+}
+
+#[test]
+fn no_other_date_renews_a_budget_and_rows_dated_ahead_pay() {
+    let mut world = start();
+    for name in BANKS {
+        let table = read(&world, &format!("{name}.csv"));
+        let (header, rows) = table.split_once('\n').unwrap();
+        let rows = rows.replace('\n', ",2026-05-29,2099-06-02\n");
+        world.write(&format!("{name}.csv"), &format!("{header},booked,due\n{rows}"));
+    }
+    let decide =
+        |flags: &str| format!("party decide --store bank-0 --schema s.toml --private 4 {flags}");
+    let job = create(&world, &format!("{TRAIN} {SHORT} --epsilon 1"));
+    train_anew(&mut world, &job);
+    let decided: Value = serde_json::from_str(&world.run(&decide("--date due --json"))).unwrap();
+    assert_eq!(decided["decision"]["months"]["since"], "2099-06");
+
+    // No job has paid by the first column yet.
+    world.run(&decide("--date booked --dates day-first"));
+    let job = create(&world, &format!("{TRAIN} {SHORT} --epsilon 1 --title 2026-05"));
+    for name in BANKS {
+        world.start(name, &format!("party --config {name}.toml --job {job} --data-set 2026-05"));
+    }
+    BANKS.into_iter().for_each(|name| world.ends(name));
+    for _ in ["decided", "withdrawn"] {
+        for flags in ["--date due", "--date booked --dates month-first"] {
+            assert_says(&world.fail(&decide(flags)), &["keep --date booked"]);
+        }
+        world.run("party decide --store bank-0 --withdraw");
+    }
+    world.run(&decide("--date booked --dates day-first --window 2"));
+}

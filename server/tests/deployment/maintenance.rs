@@ -1,0 +1,225 @@
+//! Tests every command that maintains a store, after every kind of job.
+
+use std::path::Path;
+
+use quorate_protocols::workload::WorkloadKind;
+use quorate_tests::testbed::{Testbed, isolated_command, text};
+use serde_json::json;
+
+use crate::test_program;
+
+fn run_script(script: &str, folder: &Path) {
+    let programs = Path::new(test_program()).parent().unwrap().display();
+    let mut shell = isolated_command("sh");
+    shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
+    let done = shell.args(["-e", "-c", script]).current_dir(folder).output().unwrap();
+    assert!(done.status.success(), "{script}: {}", text(&done.stderr));
+}
+
+#[track_caller]
+fn assert_says(said: &str, phrases: &[&str]) {
+    assert!(phrases.iter().all(|phrase| said.contains(phrase)), "{phrases:?}: {said}");
+}
+
+const PARTIES: [&str; 4] = ["bank1", "bank2", "bank3", "network"];
+
+/// Returns the flags of a job of this kind, each party's file, and the next kind.
+fn plan(kind: WorkloadKind) -> (&'static str, &'static str, Option<WorkloadKind>) {
+    use WorkloadKind::{
+        Audit, Average, Bayes, Boost, Evaluate, Payments, Stats, Sum, Train, Tree, Tune, Vertical,
+    };
+    match kind {
+        Boost => ("--train s.toml --parties 3 --rounds 2 --depth 1", "may", Some(Train)),
+        Train => (
+            "--train s.toml --parties 3 --model logistic --rounds 1 --validation-fraction 0.3",
+            "may",
+            Some(Tree),
+        ),
+        Tree => (
+            "--train s.toml --parties 3 --model id3 --depth 1 --epsilon 1 --scheme elgamal",
+            "may",
+            Some(Bayes),
+        ),
+        Bayes => ("--train s.toml --parties 3 --model bayes --epsilon 1", "may", Some(Stats)),
+        Stats => ("--stats s.toml --parties 3", "may", Some(Tune)),
+        Tune => ("--train s.toml --parties 3 --tune --rounds 2", "may", Some(Evaluate)),
+        Evaluate => ("--evaluate bank1-Train.json --parties 3", "may", Some(Audit)),
+        Audit => ("--audit bank1-Train.json --parties 3", "may", Some(Sum)),
+        Sum => ("sum.toml", "sum", Some(Average)),
+        Average => ("average.toml", "average", Some(Vertical)),
+        Vertical => {
+            ("--vertical bank1.toml bank2.toml bank3.toml --rounds 1", "own", Some(Payments))
+        }
+        Payments => ("--payments network bank1 bank2 bank3 --rounds 2", "payments", None),
+    }
+}
+
+fn finish(world: &mut Testbed, kind: WorkloadKind, flags: &str, data: &str) {
+    let job = world.run(&format!("job create --token analyst.token {flags}"));
+    let parties = &PARTIES[..if kind == WorkloadKind::Payments { 4 } else { 3 }];
+    for name in parties {
+        let model = if kind == WorkloadKind::Train {
+            format!("--model {name}-Train.json")
+        } else {
+            String::new()
+        };
+        world.start(
+            name,
+            &format!("party --store {name} --data {name}-{data}.csv --job {} {model}", job.trim()),
+        );
+    }
+    parties.iter().for_each(|name| world.ends(name));
+    let shown = world.run(&format!("job --json show {} --token analyst.token", job.trim()));
+    assert_says(&shown, &[&format!(":{}", json!(kind)), r#""status":"done""#]);
+}
+
+#[test]
+fn stores_that_finished_every_kind_of_job_survive_every_maintenance_command() {
+    let mut world = Testbed::new(test_program());
+    let urls = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
+    let each_authority = "for own in auth-1 auth-2; do";
+    run_script(
+        &format!(
+            "{each_authority} quorate invite --aggregator --store $own; done | quorate join --store agg"
+        ),
+        world.folder(),
+    );
+    let aggregator = world.aggregator("agg", &[]).serve();
+    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples");
+    let setup = format!(
+        "cp {examples}/*.csv .
+        quorate invite --store agg >agg.invite
+        quorate token create analyst --role creator --store agg >analyst.token
+        {each_authority} quorate join --store $own agg.invite; done
+        for name in {}; do
+          {each_authority} quorate invite $name --store $own; done | cat - agg.invite | quorate join --store $name
+          cp {examples}/payments/$name.csv $name-payments.csv
+        done
+        quorate schema infer bank-1-may.csv --target fraud >s.toml
+        head -300 lender.csv >bank1-own.csv; head -300 bureau.csv >bank2-own.csv; head -300 network.csv >bank3-own.csv
+        for at in 1 2 3; do
+          head -600 bank-$at-may.csv >bank$at-may.csv; echo $at,2 >bank$at-sum.csv; echo 0.$at,0.5 >bank$at-average.csv
+          quorate schema infer bank$at-own.csv --identifier id $(test $at != 1 || echo --target bad) >bank$at.toml
+        done",
+        PARTIES.join(" ")
+    );
+    run_script(&setup, world.folder());
+    let head = "format = 2\ntitle = 'vectors'\nmax_parties = 3\nquorum = 3\n";
+    world.write("sum.toml", &format!("{head}[sum]\ndim = 2\nmax_abs = 9\n"));
+    world.write("average.toml", &format!("{head}[average]\ndim = 2\nrounds = 1\nmax_rows = 9\n"));
+    let mut next = Some(WorkloadKind::Boost);
+    while let Some(kind) = next {
+        let (flags, data, after) = plan(kind);
+        finish(&mut world, kind, flags, data);
+        next = after;
+    }
+
+    // Back up and check. A party's backup is a copy of its folder.
+    let reader = world.run("backup --make-key reader.key");
+    for store in ["auth-1", "auth-2", "agg"] {
+        world.run(&format!("backup --store {store} --out {store}.age --to {}", reader.trim()));
+        let said = world.run(&format!("backup --check {store}.age --identity reader.key"));
+        assert_eq!(said.contains("its kept forests end"), store != "agg", "{said}");
+        world.run(&format!("doctor --store {store}"));
+    }
+    for (name, jobs) in PARTIES.into_iter().zip([12, 12, 12, 1]) {
+        run_script(&format!("cp -a {name} {name}-copy"), world.folder());
+        assert_says(
+            &world.run(&format!("backup --check {name}-copy")),
+            &[&format!("holds       {jobs} jobs")],
+        );
+    }
+
+    // An empty authority cannot take a known name.
+    world.kill("auth-2");
+    run_script("mv auth-2 lost", world.folder());
+    world.authority("auth-2").at(&urls[1]).serve();
+    let invitation = world.run("invite bank1 --store auth-2");
+    assert_says(
+        &world.fail_with("join --store bank1", &invitation),
+        &["another authority named auth-2"],
+    );
+    world.kill("auth-2");
+
+    // Succeed, restore one party from before that, and retire.
+    let successor = world.authority("auth-3").serve();
+    world.kill("auth-3");
+    world.write("other.token", &world.run("token create heir --role observer --store auth-1"));
+    world.run("authority succeed --store auth-3 --as-at other.token");
+    world.authority("auth-3").at(&successor).serve();
+    world.kill("agg");
+    world.run_with(
+        "join --store agg --retire auth-2",
+        &world.run("invite --aggregator --store auth-3"),
+    );
+    world.run("join --store auth-3 agg.invite");
+    run_script("rm -r bank3; cp -a bank3-copy bank3", world.folder());
+    for name in PARTIES {
+        let invitation = world.run(&format!("invite {name} --store auth-3"));
+        world.run_with(&format!("join --store {name} --retire auth-2"), &invitation);
+    }
+
+    // Rotate, move and rekey.
+    world.kill("auth-1");
+    world.run("authority rotate --store auth-1");
+    world.authority("auth-1").at(&urls[0]).serve();
+    world.aggregator("agg", &[]).at(&aggregator).serve();
+    world.write("old.key", &"12".repeat(32));
+    world.write("new.key", &"34".repeat(32));
+    run_script("chmod 600 old.key new.key; mv network moved", world.folder());
+    world.run("key rotate --store moved --store-key old.key");
+    world.run("store rekey --store moved --store-key old.key --new-key new.key");
+    world.run("doctor --store moved --store-key new.key");
+    for name in &PARTIES[..3] {
+        world.run(&format!("key rotate --store {name}"));
+        world.run(&format!("doctor --store {name}"));
+        world.write(&format!("{name}-sum.csv"), &format!("{},7\n", &name[4..]));
+    }
+    finish(&mut world, WorkloadKind::Sum, "sum.toml", "sum");
+
+    // The successor has the threshold jobs from the first authority, and can take its place.
+    world.kill("auth-1");
+    world.kill("agg");
+    for store in ["agg", "bank1"] {
+        world.run_with(&format!("join --store {store} --retire auth-1"), "");
+    }
+    world.aggregator("agg", &[]).at(&aggregator).serve();
+    world.run("doctor --store bank1");
+
+    // Restore an authority.
+    world.run("authority recover --store again --backup auth-1.age --identity reader.key");
+}
+
+#[test]
+fn the_threshold_jobs_of_a_lost_first_authority_need_the_consent_of_the_next() {
+    let mut world = Testbed::new(test_program());
+    let urls = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
+    let aggregator = world.aggregator("agg", &[&urls[0], &urls[1]]).serve();
+    world.write("job.toml", "format = 2\ntitle = 't'\nscheme = 'elgamal'\nmax_parties = 3\nquorum = 3\n[threshold]\nthreshold = 2\n[sum]\ndim = 1\nmax_abs = 9\n");
+    let job = world.run(&format!("job create job.toml --aggregator {aggregator}"));
+    let join = |name: &str, authorities: &[String]| {
+        let authorities = authorities.join(" --authority ");
+        format!(
+            "party --name {name} --store {name} --aggregator {aggregator} --authority {authorities} --data one.csv"
+        )
+    };
+    world.write("one.csv", "1\n");
+    PARTIES[..3]
+        .iter()
+        .for_each(|name| world.start(name, &format!("{} --job {}", join(name, &urls), job.trim())));
+    PARTIES[..3].iter().for_each(|name| world.ends(name));
+    world.kill("auth-1");
+    world.run_with("join --store bank1 --retire auth-1", "");
+    // A party that connects goes on to look for the job.
+    let connect = format!("{} --job ffffffffffffffffffff", join("bank1", &urls[1..]));
+    assert_says(
+        &world.fail(&connect),
+        &["auth-2 now serves threshold jobs", "--accept-forgotten-sums"],
+    );
+    world.kill("auth-2");
+    world.run("authority succeed --store auth-2");
+    world.run("authority review --store auth-2 --accept-forgotten-sums");
+    world.run("authority accounts --store auth-2 --in-full agg/operator.token");
+    world.authority("auth-2").at(&urls[1]).serve();
+    assert_says(&world.fail(&connect), &["no job id begins with"]);
+}
