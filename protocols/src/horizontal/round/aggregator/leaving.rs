@@ -148,6 +148,7 @@ impl AggregatorJob {
     /// format does not say since when it waits, and looks the same.
     pub(super) fn renew_waits(&mut self, cx: &Context<'_>) {
         let limits = &self.charter.manifest.deadlines;
+        let abandonment_ms = self.abandonment_ms();
         match &mut self.phase {
             AggregatorPhase::Gathering(gathering) => {
                 let attempt = gathering.attempt;
@@ -155,10 +156,8 @@ impl AggregatorJob {
                     self.waiting_since_ms = cx.now_ms;
                 }
             }
-            AggregatorPhase::Carrying(_) => {
-                if cx.slept_past(self.abandonment_ms()) {
-                    self.waiting_since_ms = cx.now_ms;
-                }
+            AggregatorPhase::Carrying(_) if cx.slept_past(abandonment_ms) => {
+                self.waiting_since_ms = cx.now_ms;
             }
             AggregatorPhase::Keying(keying) if cx.slept_past(keying.until_ms) => {
                 keying.until_ms = cx.now_ms.saturating_add(limits.collect_ms);
