@@ -42,7 +42,7 @@ fn run_months(seed: u64, months: u64, training: Training) -> Vec<[f64; 6]> {
                 *in_use = Some(joint.clone());
                 continue;
             };
-            let (chosen, _) = models.decide(&compared, &mut drop).unwrap();
+            let (chosen, report) = models.decide(&compared, &mut drop).unwrap();
             let chosen = match chosen {
                 ChosenModel::Old => old.clone().unwrap(),
                 ChosenModel::Joint => joint.clone(),
@@ -58,6 +58,9 @@ fn run_months(seed: u64, months: u64, training: Training) -> Vec<[f64; 6]> {
                 [Candidate::Own, Candidate::Average, Candidate::Stacked].map(fixed);
             let [used, first, joint] = [&chosen, joints.first().unwrap_or(joint), joint]
                 .map(|model| measure(model, &next));
+            if report.kept != Candidate::Average {
+                println!("{:?} instead of the average: {:+.3}", report.kept, used - average);
+            }
             found.push([used, first, joint, own, average, stacked]);
             *in_use = Some(chosen);
         }

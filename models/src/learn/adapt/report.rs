@@ -156,16 +156,22 @@ impl AdaptReport {
         }
     }
 
-    /// Keeps the average, unless another candidate beats it beyond chance. On a month's few cases, the lowest loss is mostly
-    /// luck. Rows that the joint model may have seen flatter all candidates but the own trees.
+    /// Keeps the average, unless another candidate lowers its loss by a tenth beyond chance, and ranks the cases no worse. On a
+    /// month's few cases, the lowest loss is mostly luck or calibration. Rows that the joint model may have seen flatter all
+    /// candidates but the own trees.
     pub(super) fn prefer_average(&mut self, found: &[Measured; 4]) {
-        let is_clear = |other: &Candidate| {
-            let pairs = found[Candidate::Average as usize]
-                .losses
-                .iter()
-                .zip(&found[*other as usize].losses);
-            let gaps = Vec::from_iter(pairs.map(|(average, other)| average - other));
-            (self.seen != Seen::Perhaps || *other == Candidate::Own) && is_significant(&gaps, 0.0)
+        let average = &found[Candidate::Average as usize];
+        let rank = |own: &Measured| match own.figures {
+            CandidateFigures::Classes(quality) => quality.average_precision,
+            CandidateFigures::Number { .. } => None,
+        };
+        let is_clear = |kind: &Candidate| {
+            let other = &found[*kind as usize];
+            let pairs = average.losses.iter().zip(&other.losses);
+            let gaps = Vec::from_iter(pairs.map(|(average, other)| 0.9 * average - other));
+            (self.seen != Seen::Perhaps || *kind == Candidate::Own)
+                && is_significant(&gaps, 0.0)
+                && rank(other) >= rank(average)
         };
         let loss = |candidate: &Candidate| found[*candidate as usize].figures.loss();
         let best =

@@ -94,10 +94,10 @@ impl PairedScores {
         weights: Option<Vec<f64>>,
         [own, joint]: [Vec<Vec<f64>>; 2],
     ) -> Self {
-        let pair = |(at, (truth, scores)): (usize, (f64, (Vec<f64>, Vec<f64>)))| PairedRow {
+        let pair = |(at, (truth, scores)): (usize, (f64, (_, _)))| PairedRow {
             truth,
             weight: weights.as_ref().map_or(1.0, |all| all[at]),
-            scores: scores.into(),
+            scores: [scores.0, scores.1],
         };
         let rows =
             truths.into_iter().zip(own.into_iter().zip(joint)).enumerate().map(pair).collect();
