@@ -195,6 +195,8 @@ fn the_threshold_jobs_of_a_lost_first_authority_need_the_consent_of_the_next() {
     let mut world = Testbed::new(test_program());
     let urls = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     let aggregator = world.aggregator("agg", &[&urls[0], &urls[1]]).serve();
+    world.kill("auth-1");
+    world.authority("auth-1").at(&urls[0]).args(["--aggregator", &aggregator]).serve();
     world.write("job.toml", "format = 2\ntitle = 't'\nscheme = 'elgamal'\nmax_parties = 3\nquorum = 3\n[threshold]\nthreshold = 2\n[sum]\ndim = 1\nmax_abs = 9\n");
     let job = world.run(&format!("job create job.toml --aggregator {aggregator}"));
     let join = |name: &str, authorities: &[String]| {
