@@ -195,7 +195,7 @@ fuzz: setup
 	done
 
 # The earlier program is built in a folder of its own.
-upgrade: EARLIER ?= cc6cd31e
+upgrade: EARLIER ?= 737f533c
 upgrade: OLD := $(abspath $(or $(CARGO_TARGET_DIR),target))/earlier
 upgrade:
 	@scripts/setup.sh venv tests

@@ -25,7 +25,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 CHART = "server/helm/quorate"
 TOOLS = ROOT / "target/tools/kubernetes"
-RELEASED = "cc6cd31e"
+RELEASED = "737f533c"
 GROUPS = {
     "deployments": "apis/apps",
     "statefulsets": "apis/apps",

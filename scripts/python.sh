@@ -15,7 +15,7 @@ TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 PAPERS=$HERE/benches/papers
 BENCHES=$HERE/benches:$HERE/benches/peers
-RELEASED=cc6cd31e
+RELEASED=737f533c
 SCRIPTS=("$HERE"/{scripts/chart,scripts/tiers,server/deb/test_sbom,benches/peers/speed}.py "$PAPERS")
 # Each of their subjects keeps a test in the short run.
 DEAREST=(the_example_gains_by_the_risk_table a_superlink_gets_the_mean the_notebook_runs an_audit_tells_what_attacks_find

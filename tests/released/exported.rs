@@ -1,5 +1,5 @@
-// Written by `cargo xtask released` from b0f3459, c04b42b, 1ab7489a, 641469f9, 0500cb59, 4c979520, cc6cd31e.
-// Checked: 29 aliases, 249 constants, 115 exhaustive enums, 2881 fields, 2208 functions, 26 other enums, 42 other structs, 501 whole structs. Checked in part: 76. Not checked: 6.
+// Written by `cargo xtask released` from b0f3459, c04b42b, 1ab7489a, 641469f9, 0500cb59, 4c979520, cc6cd31e, 737f533c.
+// Checked: 29 aliases, 249 constants, 115 exhaustive enums, 2882 fields, 2208 functions, 26 other enums, 42 other structs, 501 whole structs. Checked in part: 76. Not checked: 6.
 imports!(quorate_client: CsvTrainer JobSpec LocalTraining Party PartyConfig PartyError PartyEvent accountant address api backoff blob bulk caller clock connections engine host identity invitations joining keys learn ledger lines machine numbers pace party payments ports result_file schema_file scoring service services sketching store table table_memory trainer transport values vectors vertical);
 imports!(quorate_client::PartyError: Bug Bulk Call ChangedPin Config Ended Engine LeftOut NameTaken OtherParties Refused Repeated RevealingScores SeenAlone Store Training VoidSum);
 imports!(quorate_client::PartyEvent: BudgetSpent ClockSkew Compared ComparedErrors Connected DataLost DataNote Evaluated Finished Handled Joined KeyAccepted KeyPosted Left ModelKept PassedBy Phase Progress Receipt Refused Result RoundEntered RowsCompared Scored Sealed Shared Trained Unchanged VoidsSum Waiting);
@@ -857,7 +857,7 @@ const _: () = { use quorate_client::api::NewToken as This;
     fn shape(value: &This) { match value { This { name, role, days } => { is!(name, &quorate_protocols::ids::Name); is!(role, &quorate_client::api::TokenRole); is!(days, &u32); } } }
 };
 const _: () = { use quorate_client::api::NewerKeys as This;
-    fn shape(value: &This) { match value { This { format, sealed, positive, match_names, prove_bound, scaling, monotone, validation_date, workload, .. } => { is!(format, &Option<u32>); is!(sealed, &Option<bool>); is!(positive, &Option<String>); is!(match_names, &Option<bool>); is!(prove_bound, &Option<bool>); is!(scaling, &Option<std::collections::BTreeMap<String, quorate_protocols::workload::ColumnScaling>>); is!(monotone, &Option<std::collections::BTreeMap<String, i8>>); is!(validation_date, &Option<String>); is!(workload, &Option<quorate_protocols::workload::Workload>); } } }
+    fn shape(value: &This) { match value { This { format, sealed, positive, match_names, prove_bound, scaling, monotone, validation_date, vertical_edition, workload, .. } => { is!(format, &Option<u32>); is!(sealed, &Option<bool>); is!(positive, &Option<String>); is!(match_names, &Option<bool>); is!(prove_bound, &Option<bool>); is!(scaling, &Option<std::collections::BTreeMap<String, quorate_protocols::workload::ColumnScaling>>); is!(monotone, &Option<std::collections::BTreeMap<String, i8>>); is!(validation_date, &Option<String>); is!(vertical_edition, &Option<u8>); is!(workload, &Option<quorate_protocols::workload::Workload>); } } }
 };
 const _: () = { use quorate_client::api::Offer as This;
     fn shape(value: &This) { match value { This { party, jobs } => { is!(party, &quorate_protocols::ids::Name); is!(jobs, &Vec<quorate_protocols::json::Hex32>); } } }

@@ -20,8 +20,8 @@ use syn::{ImplItem, Item, ItemImpl};
 use types::TypeWriter;
 
 /// The released commits, oldest first.
-const RELEASES: [&str; 7] =
-    ["b0f3459", "c04b42b", "1ab7489a", "641469f9", "0500cb59", "4c979520", "cc6cd31e"];
+const RELEASES: [&str; 8] =
+    ["b0f3459", "c04b42b", "1ab7489a", "641469f9", "0500cb59", "4c979520", "cc6cd31e", "737f533c"];
 
 /// The libraries, by their folders in any release.
 const CRATES: [(&str, &str); 14] = [
