@@ -154,10 +154,14 @@ def find_broken_links(site: Path) -> Iterator[str]:
                 yield f"{file.relative_to(site)}: {link}"
 
 
+def write_sources(source: Path) -> None:
+    copy_pages(source)
+    (source / API_PAGE).write_text("\n\n".join(describe_api()) + "\n")
+
+
 def main(book: Path) -> None:
     shutil.rmtree(book, ignore_errors=True)
-    copy_pages(book / "src")
-    (book / "src" / API_PAGE).write_text("\n\n".join(describe_api()) + "\n")
+    write_sources(book / "src")
     shutil.copy(ROOT / "docs/book.toml", book)
     subprocess.run(["mdbook-mermaid", "install", book], check=True)
     subprocess.run(["mdbook", "build", book], check=True)

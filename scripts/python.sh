@@ -70,8 +70,8 @@ fi
 
 "$TOOLS/bin/pip" install --quiet --disable-pip-version-check --force-reinstall --no-deps "$WHEEL"
 cd "$SOURCE"
-"$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released,benches}/*.py "${SCRIPTS[@]}"
-"$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released,benches}/*.py "${SCRIPTS[@]}"
+"$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released,benches}/*.py "$HERE"/scripts/test_*.py "${SCRIPTS[@]}"
+"$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released,benches}/*.py "$HERE"/scripts/test_*.py "${SCRIPTS[@]}"
 MYPYPATH=$HERE/benches/peers "$TOOLS/bin/mypy" --follow-imports=silent python/quorate_client recipes build_backend.py "$HERE"/docs/examples/*.py "${SCRIPTS[@]}"
 "$TOOLS/bin/python" "$HERE/docs/examples/pad_round.py"
 cd "$FRESH"
@@ -120,6 +120,7 @@ test_released() {
 } >"$FRESH/beside.log" 2>&1 &
 beside=$!
 failed=0
+run_tests "$HERE/scripts/test_make_site.py" || failed=$?
 run_tests "$SOURCE/tests" --ignore="$SOURCE"/tests/test_{torch,recipes,spark}.py || failed=$?
 wait $beside || failed=$?
 cat "$FRESH/beside.log"

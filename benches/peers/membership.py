@@ -4,7 +4,7 @@ Three banks train a network until it knows rows by heart whose classes were draw
 does the toolbox's black-box attack, which learns from half of the rows and is judged by the other half. Both
 must find the members. Prints shares as JSON.
 
-    pip install quorate-client adversarial-robustness-toolbox scikit-learn
+    pip install . adversarial-robustness-toolbox scikit-learn
     membership.py
 """
 

@@ -1,8 +1,8 @@
 //! PV4FAD: a payment network and its banks train and use a fraud forest over data split both ways.
 //!
-//! Source: *Privacy-preserving vertical federated anomaly detection* (arXiv 2310.19304: homomorphic
-//! encryption, differential privacy and random decision trees over a network's payments and banks'
-//! account flags), whose messages are not published: the protocol here is this project's own,
+//! Source: Kadhe et al., *Privacy-Preserving Federated Learning over Vertically and Horizontally
+//! Partitioned Data for Financial Anomaly Detection* (arXiv 2310.19304). Its abstract combines
+//! homomorphic encryption, differential privacy and random decision trees. The messages here are our own,
 //! with lifted ElGamal under a key that nobody dealt.
 //!
 //! Roles: the **network** (payments and labels; draws the forest without data), at least `r_min`

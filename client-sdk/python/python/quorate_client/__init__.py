@@ -1,4 +1,6 @@
-"""Train one model with other organisations, without revealing your data to them or to anyone else.
+"""Train one model with other organisations, without sending them your rows.
+
+The result itself can reveal rows, unless the job has an epsilon. SECURITY.md has the limits.
 
 ```python
 import numpy as np
