@@ -38,7 +38,7 @@ def copy_pages(source: Path) -> None:
         if folder.startswith(PACKAGE_DOCS) and not pattern.startswith("target/"):
             target = source / folder.removeprefix(PACKAGE_DOCS)
             target.mkdir(parents=True, exist_ok=True)
-            for file in (ROOT / "server").glob(pattern):
+            for file in filter(Path.is_file, (ROOT / "server").glob(pattern)):
                 shutil.copy(file, target)
     contents = (
         (ROOT / "docs/SUMMARY.md").read_text().replace("](", "](docs/").replace("docs/../", "")
