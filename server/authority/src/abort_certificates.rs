@@ -34,6 +34,6 @@ pub(crate) async fn bury(
         };
         state.driver.step::<AuthorityWork>(job, step).await
     };
-    let done = authority.deciding(job, bury).await?;
+    let done = authority.deciding_in_turn(job, bury).await?;
     routes::reply(done.answer()?)
 }

@@ -236,6 +236,20 @@ impl super::Authority {
         if !self.companions.ledger().has_promised(&job) {
             return step(Decision { job, ledger: None }).await;
         }
+        self.deciding_in_turn(job, step).await
+    }
+
+    /// As [`Self::deciding`], after any promise that is being stored. An abort can overtake the answer to its promise, whose sum
+    /// would then stay in the ledger for good.
+    pub(super) async fn deciding_in_turn<T, F>(
+        self: &SharedAuthority,
+        job: Hash,
+        step: impl FnOnce(Decision) -> F + Send + 'static,
+    ) -> Result<T, Failure>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, Failure>> + Send,
+    {
         let authority = SharedAuthority::clone(self);
         let task = quorate_runtime::ports::spawn(async move {
             let guard = &authority.companions;
