@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use quorate_client::internal::retire_authority;
+use quorate_client::internal::{list_kept_models, retire_authority};
 use quorate_client::joining::{self, JoinedDeployment};
 use quorate_client::schema_file::read_text;
 use quorate_protocols::wire::Name;
-use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::internal::joining::peek_services;
+use quorate_runtime::internal::{KeptModel, StoreOwner};
 use quorate_runtime::invitations::{InvitationLine, Invited, KnownService, ServiceKind, lines_in};
 use quorate_runtime::store::{Store, StoreError, folder};
 use quorate_runtime::transport::Transport;
@@ -43,7 +43,7 @@ pub(super) struct JoinArgs {
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     /// Authority to take off the store's list for good, after the invitations are joined. A party then accepts no job that
-    /// names it, and at an aggregator such jobs fail. Can be repeated.
+    /// names it, and at an aggregator such jobs fail. The command first names the kept models that stop scoring. Can be repeated.
     #[arg(long, value_name = "NAME", value_parser = parse_name)]
     retire: Vec<Name>,
     /// List of the services that the store has joined. Its process can keep running.
@@ -114,7 +114,9 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
         opened => opened?,
     };
     let http = Transport::new(Duration::from_secs(args.retry_timeout))?.telling(say_waits());
+    let mut ended_models = Vec::new();
     let joined = async {
+        ended_models = warn_of_kept_models(&store, &args.retire).await?;
         let (joined, mut remaining) = (joining::join(&store, &http, &lines).await?, Vec::new());
         for name in &args.retire {
             remaining = retire_authority(&store, name).await?;
@@ -130,7 +132,11 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
         );
     }
     if args.json {
-        say!("{}", json!({ "name": name, "services": to_json(&services), "retired": args.retire }));
+        let services = to_json(&services);
+        say!(
+            "{}",
+            json!({ "name": name, "services": services, "retired": args.retire, "ended_models": ended_models })
+        );
         return Ok(());
     }
     for of in services {
@@ -139,6 +145,27 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     }
     args.retire.iter().for_each(|name| say!("retired authority {name}"));
     Ok(())
+}
+
+/// Names and returns the models that stop scoring without the `retired` authorities.
+async fn warn_of_kept_models(store: &Store, retired: &[Name]) -> anyhow::Result<Vec<KeptModel>> {
+    if retired.is_empty() {
+        return Ok(Vec::new());
+    }
+    // The store is a party's or an aggregator's, so one list is empty.
+    let mut models = list_kept_models(store).await?;
+    models.extend(quorate_aggregator::list_kept_models(store).await?);
+    models.retain_mut(|model| {
+        model.authorities.retain(|authority| retired.contains(authority));
+        !model.authorities.is_empty()
+    });
+    for model in &models {
+        eprintln!(
+            "warning: {}; to score with it again, join a new invitation of that authority",
+            model.warn()
+        );
+    }
+    Ok(models)
 }
 
 fn to_json(services: &[KnownService]) -> Value {

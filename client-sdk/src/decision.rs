@@ -29,6 +29,9 @@ const DECISION: &str = "decision";
 const DATED_BY: &str = "dated-by";
 /// Kind of the records with the last month of the rows that jobs have counted ahead of their dates, by column.
 const DATED_AHEAD: &str = "dated-ahead";
+/// Kind of the record with the number of jobs at the last change of the column of dates. It is empty once a restore has shown
+/// that lost jobs may have paid by the column before.
+const DATED_ANEW: &str = "dated-anew";
 /// The sealed trainings that a row may be in, unless the owner names a number.
 pub const DEFAULT_TRAININGS: u32 = 10;
 
@@ -141,7 +144,10 @@ impl Decision {
             Some(record) => serde_json::from_slice(&record).map_err(|_| StoreError::BadNumber)?,
             None => Self::load(store).await?.and_then(|own| own.months).map(|months| (months, 0)),
         };
+        let mut change = Batch::new();
         if let Some(new) = decision.as_mut().and_then(|own| own.months.as_mut()) {
+            // A restored store has forgotten its later jobs, so it counts as having paid.
+            let is_restored = find_restore_time(store).await?.is_some();
             let is_same = |old: &MonthlyBudgets| {
                 old.column == new.column && old.order.is_none_or(|own| Some(own) == new.order)
             };
@@ -149,14 +155,21 @@ impl Decision {
                 || Accountant::spent(store, OWNER_DELTA).await?.iter().any(|own| own.rho > 0.0);
             let jobs_before = match &dated {
                 Some((old, before)) if is_same(old) => *before,
-                Some((MonthlyBudgets { column, .. }, before)) if has_spent && *before < jobs => {
+                Some((MonthlyBudgets { column, .. }, before))
+                    if is_restored || (has_spent && *before < jobs) =>
+                {
                     return Err(PartyError::Config(format!(
-                        "this store's rows have paid by the dates in the column {column}, and other dates or another order \
+                        "this store's rows {} paid by the dates in the column {column}, and other dates or another order \
                          would give them a second budget; keep --date {column} and its --dates, and export the dates under \
-                         that name"
+                         that name",
+                        if is_restored { "may have" } else { "have" }
                     )));
                 }
-                _ => jobs,
+                Some(_) => {
+                    change = change.put_record(DATED_ANEW, "", jobs.to_string().into_bytes());
+                    jobs
+                }
+                None => jobs,
             };
             let ahead = store
                 .get_record(DATED_AHEAD, &new.column.to_lowercase())
@@ -176,7 +189,7 @@ impl Decision {
             write = write.put_record(DATED_BY, "", serde_json::to_vec(&dated).map_err(unwritable)?);
         }
         let event = AuditEvent::job("decision.changed", summary(decision.as_deref()));
-        Ok(store.commit(write.fact(log_line("", "owner", &event))).await?)
+        Ok(store.commit(write.and(change).fact(log_line("", "owner", &event))).await?)
     }
 
     /// Returns the schema.
@@ -210,6 +223,18 @@ impl Decision {
             since: self.months.as_ref().map(|months| months.since.clone()),
         })
     }
+}
+
+/// Returns the write that closes all months of a restored store, if it has had no job since its column of dates changed. The
+/// owner may then have changed the column in the copy, which did not know of the jobs that had paid.
+pub(crate) async fn doubt_new_column(store: &Store) -> Result<Batch, StoreError> {
+    let jobs = list_job_ids(store).await?.len().to_string();
+    Ok(match store.get_record(DATED_ANEW, "").await? {
+        Some(before) if before == jobs.as_bytes() => {
+            Batch::new().put_record(DATED_ANEW, "", Vec::new())
+        }
+        _ => Batch::new(),
+    })
 }
 
 /// Returns the writes that note those of the last `months` of a table's columns which have not begun.
@@ -254,7 +279,10 @@ impl DecidedBudgets {
         budget: &str,
     ) -> Result<bool, StoreError> {
         let is_later = |at_ms| self.since.is_some() && has_begun_after(budget, &name_month(at_ms));
-        Ok(find_restore_time(store).await?.is_some_and(|at_ms| !at_ms.is_some_and(is_later)))
+        let Some(restored_ms) = find_restore_time(store).await? else { return Ok(false) };
+        let has_doubtful_column =
+            store.get_record(DATED_ANEW, "").await?.is_some_and(|jobs| jobs.is_empty());
+        Ok(has_doubtful_column || !restored_ms.is_some_and(is_later))
     }
 
     /// Returns each budget with the lower of `epsilon` and its own limit.
@@ -315,5 +343,59 @@ impl OwnReading {
         if self.is_decided {
             (*options, *own) = (schema.declare_zones(options.clone()), schema.file.own());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::positions::close_store;
+
+    async fn decide(store: &Store, column: &str) -> Result<(), PartyError> {
+        let months = MonthlyBudgets {
+            column: column.to_owned(),
+            order: None,
+            window: 1,
+            since: "2020-01".to_owned(),
+        };
+        let mut decision = Decision {
+            level: Level::Private { epsilon: 4.0 },
+            schema: String::new(),
+            months: Some(months),
+        };
+        Decision::replace(store, Some(&mut decision), |_| String::new()).await
+    }
+
+    /// Returns a store that was restored in January 2020, after its owner had named these `columns` in turn.
+    async fn restore(folder: &Path, columns: &[&str]) -> Store {
+        let store = Store::open(folder).await.unwrap();
+        for column in columns {
+            decide(&store, column).await.unwrap();
+        }
+        let closed = close_store(&store, &Name::new("bank").unwrap(), "").await.unwrap();
+        let restored_ms = quorate_protocols::wire::encode(&1_579_000_000_000_u64);
+        store.commit(closed.put_record("lost-charges", "", restored_ms)).await.unwrap();
+        store
+    }
+
+    async fn is_later_month_closed(store: &Store) -> bool {
+        let budgets = DecidedBudgets { names: Vec::new(), since: Some("2020-01".to_owned()) };
+        budgets.may_lack_jobs(store, "2020-03").await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_restored_store_counts_as_having_paid_by_its_column() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = restore(folder.path(), &["booked"]).await;
+        let refusal = decide(&store, "due").await.unwrap_err().to_string();
+        assert!(refusal.contains("may have paid by the dates in the column booked"), "{refusal}");
+        decide(&store, "booked").await.unwrap();
+        assert!(!is_later_month_closed(&store).await);
+    }
+
+    #[tokio::test]
+    async fn a_column_that_changed_before_the_copy_knew_itself_opens_no_later_month() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(is_later_month_closed(&restore(folder.path(), &["booked", "due"]).await).await);
     }
 }

@@ -34,6 +34,7 @@ pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quoru
 pub use quorate_runtime::internal::key_source::load_store_key;
 
 pub use crate::decision::{DEFAULT_TRAININGS, Decision, Level, MonthlyBudgets, name_month};
+pub use crate::forest_notice::announce_retirement;
 pub use crate::party::admission::{check_month, check_month_table};
 pub use crate::party::connecting::PartySettings;
 pub use crate::party::data::JobInput;
@@ -51,5 +52,5 @@ pub use crate::party::vertical::parts::{
     LINEAR_SCORES_REVEAL, read_stored_ending, read_stored_part,
 };
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
-pub use crate::retiring::{list_job_ids, retire_authority};
+pub use crate::retiring::{list_job_ids, list_kept_models, retire_authority};
 pub use crate::table_memory::count_trainings;

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate_crypto::keys::VerifyKey;
+use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_protocols::continuity::{SignedSuccession, follow};
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{AuthorityKey, RosterEntry};
@@ -22,6 +22,7 @@ use quorate_protocols::round::encapsulation::{Encapsulation, EncapsulationKey};
 use quorate_protocols::wire::{Name, Signed, decode, decode_first, encode};
 use quorate_runtime::internal::joining::{self, PIN};
 use quorate_runtime::internal::{PositionCounter, skip_lost_positions};
+use serde::{Deserialize, Serialize};
 
 use crate::api::{
     AcceptedSubmissions, AggregatorInfo, AuthorityInfo, MAX_JSON_BYTES, ServiceAnswer, from_json,
@@ -38,8 +39,6 @@ use crate::transport::{Ask, CallError, Transport};
 
 /// The pin of the party's own name.
 const PARTY: &str = "party";
-/// The pin of the authority that serves jobs under a threshold scheme.
-const FIRST: &str = "first";
 const CERTIFICATE: &str = "certificate";
 /// Longest certificate read, in bytes.
 pub(crate) const MAX_CERTIFICATE_BYTES: usize = 4096;
@@ -92,30 +91,6 @@ pub async fn pin_party(store: &Store, name: &Name) -> Result<(), PartyError> {
         }
         _ => pin(store, PARTY, name.as_str().as_bytes().to_vec()).await,
     }
-}
-
-/// Returns the first of the `authorities` by name, as they were when the party first connected or last retired its first one.
-///
-/// # Security
-/// An authority that is added later knows no earlier sum, so it must not become the only one of a job.
-pub(crate) async fn pin_first_authority(
-    store: &Store,
-    authorities: &[PinnedAuthority],
-) -> Result<Name, PartyError> {
-    let (pinned, retired) =
-        (load_first_authority(store).await?, joining::list_retired(store).await?);
-    if let Some(name) = pinned.filter(|name| !retired.contains_key(name)) {
-        return Ok(name);
-    }
-    let first = authorities.iter().map(|authority| &authority.key.name).min();
-    let first =
-        first.ok_or_else(|| PartyError::Config("name at least one authority".to_owned()))?;
-    store.commit(Batch::new().put_record(PIN, FIRST, encode(first))).await?;
-    Ok(first.clone())
-}
-
-async fn load_first_authority(store: &Store) -> Result<Option<Name>, PartyError> {
-    Ok(store.get_record(PIN, FIRST).await?.map(|name| decode(&name)).transpose()?)
 }
 
 /// Makes a store free for another name, if no authority ever certified keys of this one.
@@ -267,6 +242,24 @@ pub(crate) async fn list_pinned(store: &Store) -> Result<Vec<Name>, PartyError> 
     pins.iter().map(|(_, pin)| Ok(decode::<AuthorityKey>(pin)?.name)).collect()
 }
 
+/// Returns the authority that this store has met at `url`, if it has certified the party's `entry`. Asks nobody.
+pub(crate) async fn recall_authority(
+    store: &Store,
+    url: &str,
+    entry: &RosterEntry,
+) -> Result<Option<PinnedAuthority>, PartyError> {
+    let url = url.trim_end_matches('/').to_owned();
+    let Some(name) = store.get_record(PIN, &format!("url {url}")).await? else { return Ok(None) };
+    let name: Name = decode(&name)?;
+    let certificate = store.get_record(CERTIFICATE, name.as_str()).await?;
+    let Some((key, certificate)) = pinned(store, &name).await?.zip(certificate) else {
+        return Ok(None);
+    };
+    let (signed, _) = read_certificate(&certificate)?;
+    let authority = PinnedAuthority { url, key, tenant: signed.peek()?.tenant };
+    Ok(certifies(&signed, &authority, entry).then_some(authority))
+}
+
 /// Returns the addresses at which this store has met an authority.
 pub(crate) async fn list_urls_of(store: &Store, name: &Name) -> Result<Vec<String>, StoreError> {
     let pins = store.list_records(PIN, "url ").await?;
@@ -387,12 +380,41 @@ pub(crate) async fn load_hybrid_keys(
     name: &Name,
     keys: &StoredIdentity,
 ) -> Result<(), PartyError> {
-    let own = entry(name, keys);
+    add_hybrid_keys(keys, &list_hybrid_keys(store, &entry(name, keys)).await?)
+}
+
+/// The public keys of an authority with which a party is in suite 2.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct HybridKeys {
+    exchange: ExchangeKey,
+    encapsulation: EncapsulationKey,
+}
+
+/// Returns the keys of the authorities that have an encapsulation of the party's `entry`.
+pub(crate) async fn list_hybrid_keys(
+    store: &Store,
+    entry: &RosterEntry,
+) -> Result<Vec<HybridKeys>, PartyError> {
+    let mut listed = Vec::new();
     for (_, record) in store.list_records(CERTIFICATE, "").await? {
-        let (signed, Some(key)) = read_certificate(&record)? else { continue };
-        let Enrolled { entry, exchange, .. } = signed.peek()?;
-        if entry == own && !keys.identity.is_hybrid_with(&exchange) {
-            keys.identity.add_hybrid(&exchange, key.derive_secret(&keys.identity, &exchange)?.0);
+        let (signed, Some(encapsulation)) = read_certificate(&record)? else { continue };
+        let certificate = signed.peek()?;
+        if certificate.entry == *entry {
+            listed.push(HybridKeys { exchange: certificate.exchange, encapsulation });
+        }
+    }
+    Ok(listed)
+}
+
+/// Moves `keys` to suite 2 with these `authorities`.
+pub(crate) fn add_hybrid_keys(
+    keys: &StoredIdentity,
+    authorities: &[HybridKeys],
+) -> Result<(), PartyError> {
+    for HybridKeys { exchange, encapsulation } in authorities {
+        if !keys.identity.is_hybrid_with(exchange) {
+            keys.identity
+                .add_hybrid(exchange, encapsulation.derive_secret(&keys.identity, exchange)?.0);
         }
     }
     Ok(())
@@ -457,15 +479,20 @@ pub(crate) async fn aggregator_key(http: &Transport, url: &str) -> Result<Verify
 /// # Errors
 /// Failures of the store.
 pub async fn known_urls(store: &Store) -> Result<Vec<String>, PartyError> {
-    let (listed, mut urls) = (joining::services(store).await?, Vec::new());
+    let mut urls = Vec::new();
     for name in list_pinned(store).await? {
-        match listed.iter().find(|entry| entry.kind == ServiceKind::Authority && entry.name == name)
-        {
-            Some(service) => urls.push(service.url.clone()),
-            None => urls.extend(list_urls_of(store, &name).await?),
-        }
+        urls.extend(find_urls(store, &name).await?);
     }
     Ok(urls)
+}
+
+/// As [`known_urls`], for one authority.
+pub(crate) async fn find_urls(store: &Store, name: &Name) -> Result<Vec<String>, PartyError> {
+    let listed = joining::services(store).await?;
+    match listed.iter().find(|entry| entry.kind == ServiceKind::Authority && entry.name == *name) {
+        Some(service) => Ok(vec![service.url.clone()]),
+        None => Ok(list_urls_of(store, name).await?),
+    }
 }
 
 /// Enrols the stored keys, made on first use, at each authority; finishes a rotation that was

@@ -8,10 +8,12 @@
 pub mod api;
 mod decision;
 pub mod engine;
+mod forest_notice;
 #[doc(hidden)]
 pub mod internal;
 pub mod joining;
 pub mod keys;
+mod known_jobs;
 #[doc(hidden)]
 pub mod launcher;
 mod legacy;

@@ -11,6 +11,7 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, decode};
 use quorate_runtime::internal::{PositionCounter, StoredForest, close_limits, is_behind};
 
 use crate::backoff::Backoff;
+use crate::decision::doubt_new_column;
 use crate::machine::log_line;
 use crate::party::PartyError;
 use crate::store::{Batch, Store, StoreError};
@@ -44,7 +45,11 @@ pub(crate) async fn close_store(
     let forests = StoredForest::list(store, "").await?.into_iter();
     let retired =
         forests.fold(Batch::new(), |batch, forest| batch.and(forest.retire(party.as_str())));
-    Ok(retired.fact(log_line("", party.as_str(), &AuditEvent::job("store.restored", why))))
+    Ok(retired.and(doubt_new_column(store).await?).fact(log_line(
+        "",
+        party.as_str(),
+        &AuditEvent::job("store.restored", why),
+    )))
 }
 
 pub(crate) struct PositionExchange<'a> {

@@ -1,9 +1,8 @@
 //! Implements how the owner of a store retires an authority.
 //!
 //! # Security
-//! A new authority knows no spent budget and no earlier sum. So after a retirement, a party works only with authorities that
-//! list each of its earlier jobs. An authority lists a job if it took part, or has taken over from one that did. A successor may
-//! also keep its differencing guard closed. The same holds after an authority's name has passed to another key.
+//! A new authority knows no spent budget and no earlier sum. So the store remembers its jobs with the retired authority, and
+//! [requires every later one to know them](crate::known_jobs). The same holds after an authority's name has passed to another key.
 
 use std::collections::BTreeSet;
 
@@ -11,27 +10,21 @@ use quorate_protocols::continuity::follow;
 use quorate_protocols::job::AuthorityKey;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::wire::{Name, decode, encode};
-use quorate_runtime::internal::format_time;
-use quorate_runtime::internal::joining::{self, InheritanceAnswer, KnownJobs, PIN, list_retired};
+use quorate_runtime::internal::joining::{self, InheritanceAnswer, PIN, list_retired};
+use quorate_runtime::internal::{KeptModel, StoredForest, format_time};
 use serde::{Deserialize, Serialize};
 
 use crate::api::{MAX_JSON_BYTES, from_json};
 use crate::invitations::ServiceKind;
 use crate::keys::{self, PinnedAuthority};
+use crate::known_jobs::{REMEDY, list_past_jobs};
 use crate::machine::log_line;
-use crate::party::{JOB_MACHINES, PartyError};
-use crate::store::{AuditEntry, Batch, Store, StoreError};
+use crate::party::{JOB_MACHINES, PartyError, list_vertical_models};
+use crate::store::{Batch, Store, StoreError};
 use crate::transport::{Ask, CallError, Transport};
 
 /// Start of the key of a pin with a [`Predecessor`], which ends with its name.
 const PREDECESSOR: &str = "predecessor ";
-/// Audit events read at a time.
-const PAGE: u32 = 10_000;
-/// The longest list of an authority's jobs, in bytes: about a million.
-const MAX_JOBS_BYTES: usize = 40 << 20;
-/// Events that follow the authorities' part in an epoch of a vertical job, or in a version of a payments model.
-const ANSWERED: [&str; 4] = ["batch.applied", "batch.answered", "noise.added", "version.trained"];
-const REMEDY: &str = "ask its operator to run `quorate authority succeed` now, with --as-at at an authority that knows these jobs";
 
 /// What a store keeps of an authority that was retired, or whose name has passed to another key.
 #[derive(Serialize, Deserialize)]
@@ -39,8 +32,8 @@ struct Predecessor {
     key: Option<AuthorityKey>,
     /// The ids of the party's jobs with all authorities, oldest first, and how many of their rounds were opened with its uploads.
     jobs: Vec<(String, u64)>,
-    /// The same for jobs under a threshold scheme, which only the first authority knows.
-    threshold_jobs: Vec<(String, u64)>,
+    /// Only version 0.8.0 fills this, and needs it to read the record.
+    unused: Vec<(String, u64)>,
 }
 
 /// Takes an authority off the list of a party or an aggregator, and forgets its keys. Returns the remaining authorities.
@@ -100,39 +93,45 @@ async fn load_predecessor(store: &Store, name: &str) -> Result<Option<Predecesso
     Ok(record.map(|record| decode(&record)).transpose()?)
 }
 
+/// Returns whether the store remembers its jobs with a retired authority. Version 0.7.0 kept only their times.
+pub(crate) async fn has_predecessor(store: &Store, name: &str) -> Result<bool, PartyError> {
+    Ok(load_predecessor(store, name).await?.is_some())
+}
+
+/// Returns the jobs that every authority must know because they had a predecessor, or `None` if the store has none.
+pub(crate) async fn list_inherited_jobs(
+    store: &Store,
+) -> Result<Option<BTreeSet<String>>, PartyError> {
+    let records = store.list_records(PIN, PREDECESSOR).await?;
+    let mut jobs = BTreeSet::new();
+    for (_, record) in &records {
+        jobs.extend(decode::<Predecessor>(record)?.jobs.into_iter().map(|(job, _)| job));
+    }
+    Ok((!records.is_empty()).then_some(jobs))
+}
+
 /// Returns the write that keeps an authority's key, and the party's jobs with it.
 async fn remember(store: &Store, name: &Name) -> Result<Batch, PartyError> {
-    let (mut unseen, mut ids, mut after) = (list_job_ids(store).await?, Vec::<String>::new(), 0);
-    let mut keyed = BTreeSet::new();
-    while let page @ [.., newest] = store.facts_since(after, PAGE).await?.as_slice() {
-        after = newest.seq;
-        for AuditEntry { fact, .. } in page {
-            ids.extend(unseen.take(&fact.job));
-            let note = fact.body["note"].as_str().unwrap_or_default();
-            let retired = note.strip_prefix("authority ");
-            if fact.predicate == "key.accepted" && note.starts_with("threshold key") {
-                keyed.insert(fact.job.clone());
-            } else if let Some(other) = retired.filter(|_| fact.predicate == "service.retired")
-                && load_predecessor(store, other).await?.is_none()
-            {
-                // Version 0.7.0 has kept the times of these jobs, and their successor has no ids.
-                ids.clear();
-            }
-        }
-    }
-    let mut jobs = Vec::new();
-    for job in ids {
-        let uploaded = store.count_rounds(&job, &["receipt.held"]).await?;
-        let opened = uploaded.min(store.count_rounds(&job, &["result.accepted"]).await?);
-        let answered = store.count_rounds(&job, &ANSWERED).await?;
-        jobs.push((job, opened.max(answered)));
-    }
-    let (threshold_jobs, jobs) = jobs.into_iter().partition(|(job, _)| keyed.contains(job));
-    let predecessor = Predecessor { key: keys::pinned(store, name).await?, jobs, threshold_jobs };
+    let jobs = list_past_jobs(store).await?.into_iter().filter(|job| !job.is_lone);
+    let jobs = jobs.map(|job| (job.id, job.rounds)).collect();
+    let predecessor =
+        Predecessor { key: keys::pinned(store, name).await?, jobs, unused: Vec::new() };
     Ok(Batch::new().put_record(PIN, &format!("{PREDECESSOR}{name}"), encode(&predecessor)))
 }
 
-async fn ask_inheritance(
+/// Returns the models that a party's store keeps for scoring jobs.
+///
+/// # Errors
+/// Failures of the store.
+pub async fn list_kept_models(store: &Store) -> Result<Vec<KeptModel>, PartyError> {
+    let forests = StoredForest::list(store, "").await?;
+    let mut models =
+        Vec::from_iter(forests.iter().filter_map(|forest| KeptModel::of_ledger(&forest.ledger)));
+    models.extend(list_vertical_models(store).await?);
+    Ok(models)
+}
+
+pub(crate) async fn ask_inheritance(
     http: &Transport,
     authority: &PinnedAuthority,
 ) -> Result<InheritanceAnswer, CallError> {
@@ -176,56 +175,23 @@ pub(crate) async fn check_name(
     if pinned.is_some() { remember(store, name).await } else { Ok(Batch::new()) }
 }
 
-/// Rejects an authority that lacks what a predecessor knew.
-pub(crate) async fn check_successors(
+/// Rejects an authority that lacks the jobs before a retirement by version 0.7.0, which kept only their times.
+pub(crate) async fn check_times(
     store: &Store,
     http: &Transport,
     authorities: &[PinnedAuthority],
-    first: &Name,
 ) -> Result<(), PartyError> {
-    let (retired, predecessors) =
-        (list_retired(store).await?, store.list_records(PIN, PREDECESSOR).await?);
-    for authority @ PinnedAuthority { url, key, .. } in authorities {
-        let peer = format!("authority {}", key.name);
-        let lacks = |gone: &str, which: String| {
-            let why = format!(
-                "{peer} does not know the budgets and sums of this party's jobs with {gone}{which}; {REMEDY}"
-            );
-            Err(PartyError::Config(why))
-        };
-        for (gone, groups) in &retired {
-            for (group, last_ms) in groups.iter().filter(|(group, _)| !group.contains(&key.name)) {
+    for (gone, groups) in list_retired(store).await? {
+        for (group, last_ms) in groups {
+            for authority in authorities.iter().filter(|one| !group.contains(&one.key.name)) {
                 let known = ask_inheritance(http, authority).await?.inheritance;
-                if !known.is_some_and(|known| known.covers(group, *last_ms)) {
-                    return lacks(gone.as_str(), format!(" up to {}", format_time(last_ms / 1000)));
+                if !known.is_some_and(|known| known.covers(&group, last_ms)) {
+                    return Err(PartyError::Config(format!(
+                        "authority {} does not know the budgets and sums of this party's jobs with {gone} up to {}; {REMEDY}",
+                        authority.key.name,
+                        format_time(last_ms / 1000)
+                    )));
                 }
-            }
-        }
-        if predecessors.is_empty() {
-            continue;
-        }
-        let ask = Ask::get(format!("{url}/v1/authority/jobs"));
-        let known: KnownJobs = match http.insist(&peer, &ask, MAX_JOBS_BYTES).await {
-            Err(CallError::Refused { status: 404, .. }) => {
-                return Err(PartyError::Config(format!(
-                    "{peer} cannot list its jobs; ask its operator to upgrade it"
-                )));
-            }
-            answer => decode(&answer?).map_err(|why| CallError::bad_answer(&peer, &why))?,
-        };
-        for (pin, record) in &predecessors {
-            let (gone, own) = (pin.trim_start_matches(PREDECESSOR), decode::<Predecessor>(record)?);
-            if let Some(job) = known.find_missing(&own.jobs) {
-                return lacks(gone, format!(", such as {job:.12}"));
-            }
-            if let Some(job) =
-                known.find_missing(&own.threshold_jobs).filter(|_| key.name == *first)
-            {
-                return Err(PartyError::Config(format!(
-                    "{peer} now serves threshold jobs, but does not know job {job:.12}; ask its operator to run `quorate authority \
-                     succeed` with --as-at at {gone}. If that is lost, the operator omits --as-at, and accepts the loss with \
-                     `quorate authority review --accept-forgotten-sums` and `quorate authority accounts --in-full`"
-                )));
             }
         }
     }

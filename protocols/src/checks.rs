@@ -56,6 +56,8 @@
 //! | `OutputSalt` | R20 |
 //! | `RequireChecked` | R21 |
 //! | `SumNoise` | R22 |
+//! | `AllReleases` | H4 |
+//! | `AllCharges` | W22 |
 //! | `SumTag` | P16 |
 //! | `JobKeyCertified` | P15 |
 //! | `HybridKey` | A16 |
@@ -233,11 +235,15 @@ pub enum LaterCheck {
     AcknowledgedCommit = 56,
     /// The servers add noise to every sum that a search compares.
     SumNoise = 57,
+    /// A holder decrypts only with every authority's release.
+    AllReleases = 58,
+    /// A bank decrypts the counts of payments only with every authority's charge.
+    AllCharges = 59,
 }
 
 impl LaterCheck {
     /// All later checks.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 18] = [
         Self::ValueNoise,
         Self::InputTags,
         Self::TagKeyId,
@@ -254,6 +260,8 @@ impl LaterCheck {
         Self::RequireChecked,
         Self::SumNoise,
         Self::AcknowledgedCommit,
+        Self::AllReleases,
+        Self::AllCharges,
     ];
 
     /// Switches this check off, as [`disable`] does.

@@ -12,9 +12,10 @@ pub use crate::legacy::note::NoteFields;
 pub use crate::legacy::phase::JobPhase;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
 pub use crate::pv4fad::bank::counts::count_in_clear;
+pub use crate::pv4fad::charges::{ChargeRequest, VersionCharged};
 pub use crate::pv4fad::counting::{PAYEE_ROWS, RowLimit};
 pub use crate::pv4fad::forest::lifts::{find_lifts, lift_score};
-pub use crate::pv4fad::ledger::ForestLedger;
+pub use crate::pv4fad::ledger::{ForestLedger, ForestRetired};
 #[cfg(feature = "testkit")]
 pub use crate::test_switches::allow_weak_parameters;
 #[cfg(feature = "seeded-noise")]

@@ -19,7 +19,7 @@ pub struct ProtocolInfo {
     pub card: &'static SecurityProperties,
 }
 
-/// Every protocol this build speaks.
+/// Every protocol this build speaks. `threshold` and `pv4fad` have a second number for jobs with several authorities.
 pub static PROTOCOLS: &[ProtocolInfo] = &[
     ProtocolInfo { id: hybrid_alpha::PROTOCOL_ID, name: "hybrid-alpha", card: &hybrid_alpha::CARD },
     ProtocolInfo { id: threshold::PROTOCOL_ID, name: "threshold", card: &threshold::CARD },
@@ -39,7 +39,10 @@ pub(crate) const fn family(protocol: u16) -> Option<Family> {
         | proved_bound::PROTOCOL_ID
         | sealed::PROTOCOL_ID
         | checked::PROTOCOL_ID => Some(Family::FunctionalEncryption),
-        threshold::PROTOCOL_ID | pv4fad::PROTOCOL_ID => Some(Family::Threshold),
+        threshold::PROTOCOL_ID
+        | threshold::SEVERAL_AUTHORITIES_ID
+        | pv4fad::PROTOCOL_ID
+        | pv4fad::SEVERAL_AUTHORITIES_ID => Some(Family::Threshold),
         masking::PROTOCOL_ID => Some(Family::PairwiseMasking),
         _ => None,
     }

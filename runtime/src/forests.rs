@@ -30,7 +30,8 @@ pub struct StoredForest {
     /// Its terms and counts.
     pub ledger: ForestLedger,
     id: ForestId,
-    stored: Vec<u8>,
+    /// `None` if the ledger is not stored yet.
+    stored: Option<Vec<u8>>,
 }
 
 /// An account's record, and how often the account has been queried.
@@ -69,7 +70,7 @@ impl StoredForest {
 
     fn decode(stored: Vec<u8>) -> Result<Self, StoreError> {
         let ledger: ForestLedger = decode_own(&stored).map_err(|_| StoreError::BadNumber)?;
-        Ok(Self { id: ledger.training().into(), ledger, stored })
+        Ok(Self { id: ledger.training().into(), ledger, stored: Some(stored) })
     }
 
     /// Returns the write that opens the ledger of a training, unless it exists.
@@ -77,18 +78,22 @@ impl StoredForest {
     /// # Errors
     /// Failures of the store.
     pub async fn open(store: &Store, job: &Manifest) -> Result<Batch, StoreError> {
-        Ok(match (ForestLedger::open(job), Self::find(store, job).await?) {
-            (Some(ledger), None) => {
-                let id = ForestId::from(ledger.training()).to_string();
-                Batch::new().insert_new_record(FOREST, &id, encode(&ledger))
-            }
+        Ok(match (Self::begin(job), Self::find(store, job).await?) {
+            (Some(forest), None) => forest.write(),
             _ => Batch::new(),
         })
     }
 
+    /// Returns the empty ledger of a training, without storing it.
+    #[must_use]
+    pub fn begin(job: &Manifest) -> Option<Self> {
+        let ledger = ForestLedger::open(job)?;
+        Some(Self { id: ledger.training().into(), ledger, stored: None })
+    }
+
     fn write(self) -> Batch {
         let (id, ledger) = (self.id.to_string(), encode(&self.ledger));
-        Batch::new().swap_record(FOREST, &id, Some(self.stored), ledger)
+        Batch::new().swap_record(FOREST, &id, self.stored, ledger)
     }
 
     /// Returns how often each of the `accounts` has been queried.

@@ -227,9 +227,8 @@ impl Consortium {
     }
 }
 
-/// A threshold scheme has only the first authority, which is in every other job too.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_job_with_one_authority_evades_neither_companions_nor_a_budget() -> Result<()> {
+async fn a_change_of_scheme_evades_neither_companions_nor_a_budget() -> Result<()> {
     const THRESHOLD: &str = "scheme = 'elgamal'\nmodulus_bits = 32";
     for schemes in [["", THRESHOLD], [THRESHOLD, ""]] {
         let mut banks = Consortium::of(4).await?;

@@ -35,7 +35,7 @@ pub(crate) struct TrainingFlags {
     #[arg(long, value_parser = models())]
     pub(crate) model: Option<String>,
     /// Encryption of the sums. The default is pad, the functional encryption of HybridAlpha. elgamal
-    /// and paillier are the threshold encryption of the Truex hybrid, and use only the first authority by name.
+    /// and paillier are the threshold encryption of the Truex hybrid.
     #[arg(long, value_parser = list_schemes(), hide_possible_values = true)]
     pub(crate) scheme: Option<String>,
     /// Number of training rounds, trees, or passes over the rows. The default depends on the model.

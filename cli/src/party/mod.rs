@@ -139,8 +139,7 @@ enum PartyAction {
     },
     /// Remove a party, so that no further sum includes its contributions.
     ///
-    /// It is enough to remove the party at the authority whose name sorts first, because that one must agree to
-    /// each sum. Any other authority stops all sums except those under threshold encryption.
+    /// It is enough to remove the party at one authority, because each must agree to every sum.
     Remove {
         /// Name of the party to remove.
         #[arg(value_parser = parse_name)]

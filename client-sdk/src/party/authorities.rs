@@ -1,14 +1,125 @@
-//! Implements how a party follows the keys of its authorities.
+//! Implements how a party meets its authorities, and follows their keys.
 
 use std::sync::{Arc, PoisonError};
 
 use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::job::{AuthorityKey, Manifest};
-use quorate_protocols::wire::Signed;
+use quorate_protocols::wire::{Name, Signed};
 
-use super::trusted::Trusted;
-use super::{PartyCore, PartyError};
-use crate::keys;
+use super::trusted::{Contact, Trusted};
+use super::{Compiled, PartyCore, PartyError};
+use crate::api::MAX_JSON_BYTES;
+use crate::caller::Subject;
+use crate::clock::now_ms;
+use crate::identity::StoredIdentity;
+use crate::keys::{self, PinnedAuthority};
+use crate::known_jobs::{ClosedHistory, check_known_jobs};
+use crate::retiring::list_job_ids;
+use crate::store::Store;
+use crate::transport::{Ask, Transport};
+
+/// What a party needs to meet its authorities.
+pub(super) struct Meeting<'a> {
+    pub(super) store: &'a Store,
+    pub(super) http: &'a Transport,
+    pub(super) party: &'a Name,
+    /// The aggregator's tenant.
+    pub(super) tenant: &'a Name,
+    /// Whether the aggregator takes headers with an extension.
+    pub(super) needs_extensions: bool,
+}
+
+/// An authority's time, which was read after the party's `sent_ms`.
+pub(super) struct ClockReading {
+    pub(super) peer: String,
+    pub(super) sent_ms: u64,
+    pub(super) their_ms: u64,
+}
+
+/// The result of a [`Meeting`].
+pub(super) struct Enrolment {
+    pub(super) keys: StoredIdentity,
+    pub(super) authorities: Vec<PinnedAuthority>,
+    pub(super) contact: Contact,
+    pub(super) clocks: Vec<ClockReading>,
+}
+
+impl Meeting<'_> {
+    /// Pins the authorities at these `urls`, enrols there, and checks that they know the party's jobs.
+    pub(super) async fn enrol(&self, urls: &[String]) -> Result<Enrolment, PartyError> {
+        let Self { store, http, party, tenant, .. } = *self;
+        let mut authorities = Vec::new();
+        let mut clocks = Vec::new();
+        let mut marks_small_changes = true;
+        for url in urls {
+            let sent_ms = now_ms();
+            let (authority, clock, taken) = keys::meet_and_ask(store, http, url).await?;
+            let name = &authority.key.name;
+            if self.needs_extensions && !taken.takes_extensions() {
+                return Err(PartyError::Config(format!(
+                    "authority {name} runs an older version than the aggregator and this party, and would refuse this party's \
+                     submissions: upgrade it first"
+                )));
+            }
+            if authority.tenant != *tenant {
+                let why = format!(
+                    "authority {name} serves tenant {}, the aggregator {tenant}",
+                    authority.tenant
+                );
+                return Err(PartyError::Config(why));
+            }
+            marks_small_changes &= taken.submit_header >= 3;
+            clocks.extend(clock.map(|their_ms| ClockReading {
+                peer: name.to_string(),
+                sent_ms,
+                their_ms,
+            }));
+            authorities.push(authority);
+        }
+        let (keys, _) = keys::enrol(store, http, party, &authorities).await?;
+        check_known_jobs(store, http, &authorities, ClosedHistory::Passes).await?;
+        Ok(Enrolment { keys, authorities, contact: Contact::Made { marks_small_changes }, clocks })
+    }
+
+    /// Returns the stored enrolment if an authority does not answer, so that the party can still fetch a finished job's results.
+    /// Returns `None` if all answer, or if the party has no job or needs new keys.
+    pub(super) async fn recall(&self, urls: &[String]) -> Result<Option<Enrolment>, PartyError> {
+        let Self { store, http, party, .. } = *self;
+        let needs_keys = store.was_rolled_back().await?
+            || StoredIdentity::load(store, &keys::pending(party)).await?.is_some();
+        if needs_keys || list_job_ids(store).await?.is_empty() {
+            return Ok(None);
+        }
+        let Some(keys) = StoredIdentity::load(store, party.as_str()).await? else {
+            return Ok(None);
+        };
+        let entry = keys::entry(party, &keys);
+        let mut authorities = Vec::new();
+        for url in urls {
+            let Some(authority) = keys::recall_authority(store, url, &entry).await? else {
+                return Ok(None);
+            };
+            authorities.push(authority);
+        }
+        if !is_any_away(http, &authorities).await {
+            return Ok(None);
+        }
+        http.connections().identify(Subject::Party(party.clone()), &keys.identity);
+        keys::load_hybrid_keys(store, party, &keys).await?;
+        Ok(Some(Enrolment { keys, authorities, contact: Contact::Pending, clocks: Vec::new() }))
+    }
+}
+
+async fn is_any_away(http: &Transport, authorities: &[PinnedAuthority]) -> bool {
+    for PinnedAuthority { url, key, .. } in authorities {
+        let ask = Ask::get(format!("{url}/v1/authority"));
+        let answer = http.once(&format!("authority {}", key.name), &ask, MAX_JSON_BYTES).await;
+        if answer.is_err_and(|error| error.is_transient()) {
+            return true;
+        }
+    }
+    false
+}
 
 impl PartyCore {
     pub(super) fn trusted(&self) -> Arc<Trusted> {
@@ -29,6 +140,11 @@ impl PartyCore {
         certificates.collect()
     }
 
+    /// Waits for the authorities, if one was away when the party connected.
+    pub(super) async fn meet_authorities(&self) -> Result<(), PartyError> {
+        if self.trusted().contact == Contact::Pending { self.meet_again().await } else { Ok(()) }
+    }
+
     /// Follows authorities that got new keys, if the manifest names such.
     pub(super) async fn follow_authorities(&self, manifest: &Manifest) -> Result<(), PartyError> {
         let trusted = self.trusted();
@@ -36,23 +152,43 @@ impl PartyCore {
             !trusted.knows(key)
                 && trusted.authorities.iter().any(|known| known.key.name == key.name)
         };
-        if !manifest.authorities.iter().any(renewed) {
-            return Ok(());
+        if manifest.authorities.iter().any(renewed) { self.meet_again().await } else { Ok(()) }
+    }
+
+    fn meet_again(&self) -> Compiled<'_, ()> {
+        Box::pin(async {
+            let meeting = Meeting {
+                store: &self.store,
+                http: &self.http,
+                party: &self.name,
+                tenant: &self.tenant,
+                needs_extensions: self.takes_extensions(),
+            };
+            let urls =
+                Vec::from_iter(self.trusted().authorities.iter().map(|known| known.url.clone()));
+            let Enrolment { authorities, contact, clocks, .. } = meeting.enrol(&urls).await?;
+            self.check_clocks(&clocks);
+            keys::load_hybrid_keys(&self.store, &self.name, &self.keys).await?;
+            let certificates = keys::all_certificates(&self.store).await?;
+            let next =
+                Trusted::new(authorities, certificates, self.authorities.own.clone(), contact)?;
+            *self.authorities.now.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);
+            Ok(())
+        })
+    }
+
+    pub(super) fn check_clocks(&self, clocks: &[ClockReading]) {
+        for ClockReading { peer, sent_ms, their_ms } in clocks {
+            self.check_clock(peer, *sent_ms, *their_ms);
         }
-        let mut authorities = Vec::with_capacity(trusted.authorities.len());
-        for known in &trusted.authorities {
-            authorities.push(keys::meet_authority(&self.store, &self.http, &known.url).await?.0);
-        }
-        keys::enrol(&self.store, &self.http, &self.name, &authorities).await?;
-        keys::load_hybrid_keys(&self.store, &self.name, &self.keys).await?;
-        let certificates = keys::all_certificates(&self.store).await?;
-        let next = Trusted::new(
-            authorities,
-            certificates,
-            self.authorities.own.clone(),
-            trusted.first.clone(),
-        )?;
-        *self.authorities.now.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);
-        Ok(())
+    }
+
+    /// Rejects a new job if the authorities have forgotten an earlier one.
+    pub(super) fn check_memories<'a>(&'a self, job: &'a Manifest) -> Compiled<'a, ()> {
+        Box::pin(async {
+            let closed =
+                if job.needs_companions() { ClosedHistory::Fails } else { ClosedHistory::Passes };
+            check_known_jobs(&self.store, &self.http, &self.trusted().authorities, closed).await
+        })
     }
 }

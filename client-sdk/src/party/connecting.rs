@@ -7,9 +7,11 @@ use quorate_models::internal::Remark;
 use quorate_runtime::internal::joining::follow_moves;
 use quorate_runtime::internal::open_accountant;
 
+use super::authorities::{Enrolment, Meeting};
 use super::config::PartyConfig;
 use super::error::PartyError;
 use super::event::PartyEvent;
+use super::finished_jobs::FinishedJobs;
 use super::log_throttle::LogThrottle;
 use super::owner_rules::OwnerRules;
 use super::running_jobs::RunningJobs;
@@ -19,13 +21,11 @@ use super::trusted::{Trusted, TrustedAuthorities};
 use crate::accountant::Accountant;
 use crate::address::service_address;
 use crate::api::ServiceAnswer;
-use crate::clock::now_ms;
 use crate::decision::Decision;
 use crate::invitations::KnownService;
-use crate::keys::PinnedAuthority;
 use crate::store::StoreOptions;
 use crate::transport::Transport;
-use crate::{joining, keys, retiring};
+use crate::{joining, keys};
 
 /// Everything with which a party connects, whatever the entrance.
 #[allow(missing_debug_implementations, reason = "the options hold the store's key")]
@@ -41,7 +41,8 @@ pub struct PartySettings {
 }
 
 impl Party {
-    /// Opens the store, loads or makes keys, pins the services, and enrols at every authority.
+    /// Opens the store, loads or makes keys, pins the services, and enrols at every authority. A party
+    /// that has had jobs waits for an absent authority only once it needs it.
     ///
     /// # Errors
     /// [`StoreError::Locked`](crate::store::StoreError::Locked) when another process uses the
@@ -133,31 +134,17 @@ impl PartySettings {
                 );
             }
         }
-        let mut authorities: Vec<PinnedAuthority> = Vec::new();
-        let (mut clocks, mut marks_small_changes) = (Vec::new(), true);
-        for url in &urls {
-            let sent = now_ms();
-            let (authority, clock, taken) = keys::meet_and_ask(&store, &http, url).await?;
-            if accepts.takes_extensions() && !taken.takes_extensions() {
-                return Err(PartyError::Config(format!(
-                    "authority {} runs an older version than the aggregator and this party, and would refuse this party's \
-                     submissions: upgrade it first",
-                    authority.key.name
-                )));
-            }
-            if authority.tenant != aggregator.tenant {
-                return Err(PartyError::Config(format!(
-                    "authority {} serves tenant {}, the aggregator {}",
-                    authority.key.name, authority.tenant, aggregator.tenant
-                )));
-            }
-            marks_small_changes &= taken.submit_header >= 3;
-            clocks.extend(clock.map(|theirs| (authority.key.name.to_string(), sent, theirs)));
-            authorities.push(authority);
-        }
-        let (keys, _) = keys::enrol(&store, &http, &config.name, &authorities).await?;
-        let first = keys::pin_first_authority(&store, &authorities).await?;
-        retiring::check_successors(&store, &http, &authorities, &first).await?;
+        let meeting = Meeting {
+            store: &store,
+            http: &http,
+            party: &config.name,
+            tenant: &aggregator.tenant,
+            needs_extensions: accepts.takes_extensions(),
+        };
+        let Enrolment { keys, authorities, contact, clocks } = match meeting.recall(&urls).await? {
+            Some(stored) => stored,
+            None => meeting.enrol(&urls).await?,
+        };
         let certificates = keys::all_certificates(&store).await?;
         let (policy, account) = (rules.to_policy(), Some(data_set.clone()));
         let ledgers = match rules.decision() {
@@ -167,7 +154,7 @@ impl PartySettings {
                 open_accountant(&store, rules.max_epsilon, account, policy.require_noise).await?
             }
         };
-        let trusted = Trusted::new(authorities, certificates, policy.clone(), first)?;
+        let trusted = Trusted::new(authorities, certificates, policy.clone(), contact)?;
         let inner = PartyCore {
             store,
             http,
@@ -184,7 +171,7 @@ impl PartySettings {
             counting: tokio::sync::Mutex::default(),
             table_turn: Arc::default(),
             forest_turn: tokio::sync::Mutex::default(),
-            marks_small_changes,
+            finished: FinishedJobs::default(),
             noise_seed: config.noise_seed,
             replayable: config.replayable,
             events,
@@ -195,9 +182,7 @@ impl PartySettings {
             last_package: tokio::sync::Mutex::default(),
         };
         inner.accept(accepts);
-        for (peer, sent, theirs) in clocks {
-            inner.check_clock(&peer, sent, theirs);
-        }
+        inner.check_clocks(&clocks);
         inner.report(&PartyEvent::Connected { party: inner.name.clone(), epoch: inner.keys.epoch });
         inner.erase_ended_jobs().await;
         Ok(Party { inner: Arc::new(inner) })

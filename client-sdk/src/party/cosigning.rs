@@ -124,6 +124,10 @@ impl PartyCore {
         job: Hash,
         work: impl Future<Output = Result<T, PartyError>>,
     ) -> Result<T, PartyError> {
+        let only_fetches = self.only_fetches(&job.into()).await?;
+        if !only_fetches {
+            self.meet_authorities().await?;
+        }
         let mut cosigner = JobCosigner {
             party: self,
             job,
@@ -133,7 +137,7 @@ impl PartyCore {
             before: self.read_cosigned().await?,
             lacks_authority: false,
             misses: 0,
-            may_contribute: !self.has_finished(&job.to_string()).await?,
+            may_contribute: !only_fetches && !self.has_finished(&job.to_string()).await?,
         };
         if cosigner.may_contribute {
             for exchanged in Box::pin(self.exchange_positions(&cosigner.before, true)).await {
@@ -204,7 +208,8 @@ impl JobCosigner<'_> {
         self.leave_positions().await?;
         // The first exchange cosigns the services that answer, and only a second one waits for the others.
         self.lacks_authority = false;
-        let mut has_waited = false;
+        // The party already knows that an authority of a job that it only fetches is away.
+        let mut has_waited = self.party.finished.contains(&self.job.into());
         loop {
             let before = self.misses;
             self.exchange(true).await?;

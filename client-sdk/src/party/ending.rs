@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::holder::{KEY_SECRET, KEY_SHARE};
 use super::records::BULK;
+use super::totals::TAG_SHARES;
 use super::{Compiled, Party, PartyCore, PartyError, payments, vertical};
 use crate::api::{Hex32, JobOutcome};
 use crate::store::{Batch, StoreError};
@@ -107,11 +108,16 @@ impl PartyCore {
     ) -> Compiled<'_, ()> {
         Box::pin(async move {
             let (store, id) = (&self.store, job.to_string());
+            let is_done = outcome == JobOutcome::Done;
             let ended = serde_json::to_vec(&EndedJob { outcome, has_results });
             let mut batch = Batch::new()
                 .put_record(ENDED, &id, ended.map_err(|_| StoreError::BadNumber)?)
                 .del_records(KEY_SECRET, &format!("{id}/"))
                 .del_record(KEY_SHARE, &id);
+            // A party that was down at the end has yet to verify the last totals.
+            if !is_done {
+                batch = batch.del_record(TAG_SHARES, &id);
+            }
             if !has_results {
                 for space in store.blobs().list_namespaces(&id).await? {
                     if space == "vertical" || ROUND_SPACES.iter().any(|own| space.starts_with(own))

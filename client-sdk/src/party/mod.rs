@@ -47,6 +47,7 @@ mod ending;
 mod error;
 mod event;
 pub(crate) mod finding;
+mod finished_jobs;
 mod holder;
 mod job;
 pub(crate) mod job_end;
@@ -88,6 +89,7 @@ pub(crate) use records::MACHINE;
 pub use rounds::{Mean, Rounds};
 pub use state::{DEFAULT_DATA_SET, Party};
 pub use vertical::VerticalFinished;
+pub(crate) use vertical::parts::list_vertical_models;
 pub use vertical::trees::VerticalTreesFinished;
 pub use waiting::ThrottledMessage;
 
@@ -179,6 +181,7 @@ impl Party {
     /// # Errors
     /// [`PartyError::Call`]; [`PartyError::Refused`] with [`Code::StoreRolledBack`].
     pub async fn check_admission(&self) -> Result<(), PartyError> {
+        self.inner.meet_authorities().await?;
         for authority in self.inner.trusted().authorities.clone() {
             let ask = Ask::get(format!("{}/v1/budget", authority.url));
             let peer = format!("authority {}", authority.key.name);

@@ -59,6 +59,9 @@ pub(super) async fn check_package(
     if manifest.tenant != inner.tenant || (manifest.aggregator != inner.aggregator && !is_in) {
         return refuse("the manifest names another tenant or aggregator than this party's");
     }
+    if is_in && inner.only_fetches(job).await? {
+        return Ok(package);
+    }
     inner.follow_authorities(manifest).await?;
     let trusted = inner.trusted();
     let counts = |key: &AuthorityKey| trusted.is_current(key) || (is_in && trusted.knows(key));

@@ -26,6 +26,7 @@ use super::payments::rules::mark_current;
 use super::recomputing::HeldVectors;
 use super::records::MACHINE;
 use super::sums::AcceptedResults;
+use super::totals::TAG_SHARES;
 use super::training::TrainerSlot;
 use super::{Compiled, Finished, PartyCore, PartyError, PartyEvent, tables};
 use crate::api::{Hex32, JobStatus, MAX_WAIT_MS, PartyView};
@@ -144,6 +145,10 @@ impl<'a> JobRun<'a> {
             }
             if let Some(outcome) = view.outcome {
                 return self.finish(outcome, training, memory.as_ref()).await;
+            }
+            if self.job.party.finished.contains(&self.job.hash) {
+                busy = has_results;
+                continue;
             }
             known = self.take_view(view, memory.as_ref()).await?;
             busy = self.work_on(&mut training, known.map(Label::from), seen).await?;
@@ -334,6 +339,7 @@ impl<'a> JobRun<'a> {
     async fn sweep(&mut self) -> Result<(), PartyError> {
         let round = self.job.machine.next_round();
         let mut batch = self.job.forget_key(Batch::new()).await?.and(tables::ended(&self.job.id));
+        batch = batch.del_record(TAG_SHARES, &self.job.id);
         for space in [self.job.round_space(round), self.job.share_space(round)] {
             batch = self.job.discard(batch, &space)?;
         }

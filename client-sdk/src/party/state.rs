@@ -17,6 +17,7 @@ use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name};
 use super::admission::AdmittedJob;
 use super::error::PartyError;
 use super::event::PartyEvent;
+use super::finished_jobs::FinishedJobs;
 use super::log_throttle::LogThrottle;
 use super::owner_rules::OwnerRules;
 use super::running_jobs::RunningJobs;
@@ -69,8 +70,7 @@ pub(super) struct PartyCore {
     pub(super) table_turn: Arc<tokio::sync::Mutex<()>>,
     /// Held from the booking of a forest's query until its commit.
     pub(super) forest_turn: tokio::sync::Mutex<()>,
-    /// Whether every authority knows that a small change of a table is no companion.
-    pub(super) marks_small_changes: bool,
+    pub(super) finished: FinishedJobs,
     pub(super) ledgers: Arc<Accountant>,
     pub(super) noise_seed: Option<[u8; 32]>,
     pub(super) replayable: bool,
@@ -199,7 +199,7 @@ impl PartyCore {
     /// Asks to take part before the party's data are read.
     pub(super) async fn enter(&self, job: &AdmittedJob) -> Result<(), PartyError> {
         // The job would wait for a party that enters, and then proves to be behind.
-        if !self.has_finished(&job.id().to_string()).await? {
+        if !self.finished.contains(&job.id()) && !self.has_finished(&job.id().to_string()).await? {
             self.leave_positions().await?;
         }
         self.ask_in(job).await
@@ -208,6 +208,9 @@ impl PartyCore {
     /// Asks to take part, or to be invited from the next attempt on.
     pub(super) async fn ask_in(&self, job: &AdmittedJob) -> Result<(), PartyError> {
         let (manifest, job) = (job.manifest(), &job.id());
+        if self.finished.contains(job) {
+            return Ok(());
+        }
         let certificates = self.certificates_for(manifest)?;
         let join = Join { manifest: manifest.hash(), entry: self.entry.clone(), certificates };
         let join = join.signed(&self.keys.identity).to_wire();

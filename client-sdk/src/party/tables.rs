@@ -20,6 +20,7 @@ use super::differencing_guard::COUNTED;
 use super::job::JoinedJob;
 use super::records::MACHINE;
 use super::state::AGGREGATOR;
+use super::trusted::Contact;
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::accountant::Accountant;
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
@@ -194,7 +195,8 @@ impl PartyCore {
             has_earlier_tables: has_earlier_tables && next > 0,
             restored_ms: restored.flatten().filter(|_| next > 0).unwrap_or(0),
             hides_records,
-            marks_small_changes: self.marks_small_changes,
+            marks_small_changes: self.trusted().contact
+                == Contact::Made { marks_small_changes: true },
         })
     }
 
@@ -267,6 +269,7 @@ impl PartyCore {
         let data = DataSet { party: self.name.clone(), id: self.data_set_id().await? };
         let consent = Consent { tenant: self.tenant.clone(), data, seen_alone, at_ms: now_ms() };
         let consent = encode(Signed::sign(consent, &self.keys.identity).signed());
+        self.meet_authorities().await?;
         for authority in self.trusted().authorities.clone() {
             let peer = format!("authority {}", authority.key.name);
             let ask = Ask::post(format!("{}/v1/consents", authority.url), consent.clone());

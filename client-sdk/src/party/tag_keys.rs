@@ -6,8 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::tag::TagKey;
 
-/// A party's keys for tags. They live in memory, because the authorities give the same shares
-/// again.
+/// A party's keys for tags. They live in memory, and only their encrypted shares are stored.
 #[derive(Default)]
 pub(super) struct TagKeys {
     /// By job; `None` if an authority has no share.

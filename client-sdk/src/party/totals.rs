@@ -17,7 +17,8 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::totals::{
     TagKeyShare, TaggedSum, announce_key, confirm_model, doubt, vouch,
 };
-use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode};
+use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
+use serde::{Deserialize, Serialize};
 
 use super::admission::check_verifiable;
 use super::job::JoinedJob;
@@ -26,7 +27,7 @@ use super::records::{RESULT, result_key};
 use super::state::AGGREGATOR;
 use super::{PartyCore, PartyError, PartyEvent};
 use crate::api::Hex32;
-use crate::keys::MAX_CERTIFICATE_BYTES;
+use crate::keys::{HybridKeys, MAX_CERTIFICATE_BYTES, add_hybrid_keys, list_hybrid_keys};
 use crate::machine::log_line;
 use crate::store::Batch;
 use crate::transport::{Ask, CallError};
@@ -40,6 +41,17 @@ pub(super) const DOUBTED: &str =
 
 /// Kind of the empty records of the jobs in which this party has verified every total that it used, by job.
 pub(super) const VERIFIED: &str = "totals-verified";
+
+/// Kind of the records of [`StoredShares`], by job, until the party has the job's results.
+pub(super) const TAG_SHARES: &str = "tag-shares";
+
+/// The authorities' encrypted shares of a job's key. With them, a party verifies the last totals even if an authority is lost.
+#[derive(Serialize, Deserialize)]
+struct StoredShares {
+    shares: Vec<Signed<TagKeyShare>>,
+    /// The party needs these to decrypt the shares, and forgets them when it retires an authority.
+    hybrid_keys: Vec<HybridKeys>,
+}
 
 impl PartyCore {
     /// Returns a job's key, or `None` if the job can have no tags or an authority has no share.
@@ -61,10 +73,15 @@ impl PartyCore {
             shares => shares?,
         };
         let own = (&*self.keys.identity, &self.entry);
-        let key = shares
-            .map(|shares| TagKeyShare::combine(manifest, own, &shares))
-            .transpose()?
-            .map(Arc::new);
+        let combine = |shares: &Vec<_>| TagKeyShare::combine(manifest, own, shares);
+        let key = shares.as_ref().map(combine).transpose()?.map(Arc::new);
+        if let Some(shares) = shares.filter(|_| !self.finished.contains(job)) {
+            let hybrid_keys = list_hybrid_keys(&self.store, &self.entry).await?;
+            let record = encode(&StoredShares { shares, hybrid_keys });
+            self.store
+                .commit(Batch::new().put_record(TAG_SHARES, &job.to_string(), record))
+                .await?;
+        }
         self.tag_keys.lock().insert(Hash::from(*job), key.clone());
         Ok(key)
     }
@@ -101,12 +118,33 @@ impl PartyCore {
             || self.store.get_record(CONVERGED, &job).await?.is_some())
     }
 
+    /// Returns the stored shares of a job, unless they are for earlier keys of this party.
+    async fn load_shares(
+        &self,
+        job: &Hex32,
+    ) -> Result<Option<Vec<Signed<TagKeyShare>>>, PartyError> {
+        let record = self.store.get_record(TAG_SHARES, &job.to_string()).await?;
+        let stored: Option<StoredShares> = record.map(|record| decode(&record)).transpose()?;
+        let is_current =
+            |share: &Signed<TagKeyShare>| share.peek().is_ok_and(|share| share.entry == self.entry);
+        let Some(stored) = stored.filter(|stored| stored.shares.iter().all(is_current)) else {
+            let why = "an authority of the job is away, and this store lacks its share of the key";
+            self.rules().check_unverified(why)?;
+            return Ok(None);
+        };
+        add_hybrid_keys(&self.keys, &stored.hybrid_keys)?;
+        Ok(Some(stored.shares))
+    }
+
     /// Returns all shares, or `None` if an authority is too old for them or no longer has the job's keys.
     async fn fetch_shares(
         &self,
         job: &Hex32,
         manifest: &Manifest,
     ) -> Result<Option<Vec<Signed<TagKeyShare>>>, PartyError> {
+        if self.finished.contains(job) {
+            return self.load_shares(job).await;
+        }
         let (trusted, mut shares) = (self.trusted(), Vec::new());
         for authority in &manifest.authorities {
             let known = trusted.authorities.iter().find(|known| known.key.name == authority.name);

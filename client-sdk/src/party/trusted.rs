@@ -5,7 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::job::{AcceptancePolicy, AuthorityKey};
-use quorate_protocols::wire::{Name, Signed};
+use quorate_protocols::wire::Signed;
 
 use super::PartyError;
 use crate::keys::PinnedAuthority;
@@ -18,8 +18,19 @@ pub(super) struct Trusted {
     certificates: Vec<Signed<Enrolled>>,
     /// What the party accepts at least, with the keys of authorities that it accepts.
     pub(super) minima: AcceptancePolicy,
-    /// The only authority that may serve a job under a threshold scheme.
-    pub(super) first: Name,
+    pub(super) contact: Contact,
+}
+
+/// Whether this process has heard from the authorities.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Contact {
+    /// One did not answer, so their keys come from the store. The party can only fetch the results of finished jobs.
+    Pending,
+    /// All have answered.
+    Made {
+        /// Whether every authority knows that a small change of a table is no companion.
+        marks_small_changes: bool,
+    },
 }
 
 impl Trusted {
@@ -28,7 +39,7 @@ impl Trusted {
         authorities: Vec<PinnedAuthority>,
         certificates: Vec<Signed<Enrolled>>,
         mut policy: AcceptancePolicy,
-        first: Name,
+        contact: Contact,
     ) -> Result<Self, PartyError> {
         let minimums = &mut policy.minima;
         if minimums.accepted.is_empty() {
@@ -37,7 +48,7 @@ impl Trusted {
                 minimums.accepted.push(certificate.peek()?.verify);
             }
         }
-        Ok(Self { authorities, certificates, minima: policy, first })
+        Ok(Self { authorities, certificates, minima: policy, contact })
     }
 
     /// Whether this party is enrolled under these keys of an authority.

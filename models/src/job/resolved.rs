@@ -114,10 +114,11 @@ impl Job {
             other => return Err(reject(format!("modulus_bits is {other}; it must be 32 or 64"))),
         };
         authorities.sort_by(|a, b| a.name.cmp(&b.name));
-        // The first authority takes part in every job, so its budgets and its differencing guard see all sums.
-        if scheme.family == Family::Threshold {
+        // A scoring job costs nothing, and needs only the authority with the model's tally.
+        if matches!(&workload, Workload::Payments(spec) if spec.only_scores()) {
             authorities.truncate(1);
         }
+        let has_several = authorities.len() > 1;
         let threshold = choose_holders(&keys, &workload, scheme, quorum)?;
         let quorum = match (scheme.family, threshold) {
             // So many have to unmask a sum, whatever the quorum.
@@ -125,7 +126,11 @@ impl Job {
             _ => quorum,
         };
         let protocol = match (scheme.family, &workload) {
+            (Family::Threshold, Workload::Payments(_)) if has_several => {
+                pv4fad::SEVERAL_AUTHORITIES_ID
+            }
             (Family::Threshold, Workload::Payments(_)) => pv4fad::PROTOCOL_ID,
+            (Family::Threshold, _) if has_several => threshold::SEVERAL_AUTHORITIES_ID,
             (Family::Threshold, _) => threshold::PROTOCOL_ID,
             (Family::PairwiseMasking, _) => masking::PROTOCOL_ID,
             _ if proves_bound => proved_bound::PROTOCOL_ID,

@@ -2,11 +2,11 @@
 //!
 //! Source: Truex, Baracaldo, Anwar, Steinke, Ludwig, Zhang, Zhou, *A Hybrid Approach to
 //! Privacy-Preserving Federated Learning* (arXiv 1812.03224). Parties encrypt noised answers under
-//! one public key; the aggregator adds ciphertexts; T of N holders **and the authority**, whose share
+//! one public key; the aggregator adds ciphertexts; T of N holders **and the first authority**, whose share
 //! is mandatory, open the sum and nothing else. Because nobody sees a single answer, each party adds
 //! only its share of the noise: variance sigma^2 / (minimum contributors - colluders - 1).
 //!
-//! Unlike in the paper, decryption needs the authority, replies carry a proof of knowledge, and the noise is discrete.
+//! Unlike in the paper, decryption needs every authority's release, replies carry a proof of knowledge, and the noise is discrete.
 //!
 //! | the paper's step | our [messages](crate::round::messages) | our function, in [`round`](crate::round) |
 //! |---|---|---|
@@ -21,16 +21,21 @@
 use quorate_crypto::threshold::MAX_HOLDERS;
 
 use crate::job::Manifest;
+use crate::pv4fad;
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
+use crate::wire::Name;
 
 /// Number of this protocol in manifests and envelopes.
 pub const PROTOCOL_ID: u16 = 2;
+/// Its number with several authorities. A holder of an earlier release would decrypt on votes alone, so it must reject such a job.
+#[doc(hidden)]
+pub const SEVERAL_AUTHORITIES_ID: u16 = 9;
 
 /// What the threshold protocol promises.
 pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "Threshold encryption with distributed differential privacy (Truex et al., arXiv 1812.03224). Every \
-               decryption also needs the authority.",
+               decryption also needs the release of every authority, and the first one's part of the key.",
     phase: "training of trees, naive Bayes, linear models and small networks, and sums of vectors. Each party keeps \
             its own rows.",
     guarantees: &[
@@ -41,18 +46,18 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
         Guarantee {
             role: "authority",
-            learns: "which parties take part, and the contributors' ciphertexts. If T key holders collude with it, \
-                     it can decrypt everything. With paillier, it generates the key, and can decrypt any ciphertext \
-                     until it erases the primes and the polynomial.",
+            learns: "which parties take part. The first authority by name also sees the contributors' ciphertexts. If T \
+                     key holders collude with it, it can decrypt everything. With paillier, it generates the key, and \
+                     can decrypt any ciphertext until it erases the primes and the polynomial.",
         },
         Guarantee {
             role: "holder",
             learns: "the contributors' ciphertexts. To learn more than the sums, at least T key holders must collude \
-                     with the authority.",
+                     with the first authority.",
         },
         Guarantee { role: "party", learns: "the sums, and its own share of their noise." },
     ],
-    utility: "Decryption is exact. Each party uploads once per round. The authority and T key holders then send one \
+    utility: "Decryption is exact. Each party uploads once per round. The first authority and T key holders then send one \
               partial decryption each. Use elgamal for counts, and paillier for wider values in up to about 10^4 \
               coordinates.",
     leakage: "every decrypted sum. Without [privacy], the sums are exact. With [privacy], the noise is at least \
@@ -60,9 +65,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
               with access to the aggregator can also fetch the contributors' ciphertexts.",
     assumptions: &[
         "Parties respect the job's clipping bound. Only the scheme pad with prove_bound enforces it.",
-        "The aggregator, the authority and T key holders do not all collude.",
+        "The aggregator, the first authority and T key holders do not all collude.",
         "At most c of the invited parties collude with the aggregator.",
-        "With paillier, the authority generates the key honestly and erases the primes.",
+        "With paillier, the first authority generates the key honestly and erases the primes.",
         "The keys that a party first enrols are its own (trust on first use).",
         "Every store is durable, and nobody rolls it back without its program noticing.",
         "Parties report true data. Quorate does not detect a false value within the bounds.",
@@ -74,7 +79,20 @@ impl Manifest {
     /// Whether holders of key shares open this job's sums.
     #[must_use]
     pub const fn is_threshold(&self) -> bool {
-        self.protocol == PROTOCOL_ID
+        matches!(self.protocol, PROTOCOL_ID | SEVERAL_AUTHORITIES_ID)
+    }
+
+    /// Returns whether holders answer only once every authority has released the sum.
+    pub(crate) const fn needs_releases(&self) -> bool {
+        self.is_masked() || self.protocol == SEVERAL_AUTHORITIES_ID
+    }
+
+    /// Returns whether the job has a threshold key of which this authority holds no part.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_key_without(&self, authority: &Name) -> bool {
+        let is_first = self.authorities.first().is_some_and(|first| first.name == *authority);
+        (self.is_threshold() || self.is_payments()) && !is_first
     }
 
     /// Whether parties make keys together.
@@ -123,8 +141,12 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
             if manifest.is_masked() {
                 return Ok(());
             }
-            if manifest.authorities.len() != 1 {
-                return bad("a threshold job has one authority");
+            let is_for_several = matches!(
+                manifest.protocol,
+                SEVERAL_AUTHORITIES_ID | pv4fad::SEVERAL_AUTHORITIES_ID
+            );
+            if is_for_several != (manifest.authorities.len() > 1) {
+                return bad("the protocol's number does not match the number of authorities");
             }
             let size = spec.threshold..=spec.holders;
             if spec.threshold <= manifest.colluders || size.is_empty() {

@@ -43,11 +43,14 @@ impl Manifest {
     /// # Errors
     /// [`Code::OutOfOrder`] past the last round.
     pub fn shape(&self, round: u32) -> Result<SumShape, Rejection> {
+        // A scheme counts only the authorities that hold key material.
+        let keyed_authorities =
+            self.authorities.iter().filter(|authority| !self.has_key_without(&authority.name));
         Ok(SumShape {
             ring: self.ring,
             dim: self.payload(round)?.dim().saturating_add(self.count_tag_words()),
             parties: self.max_parties,
-            authorities: u32::try_from(self.authorities.len()).unwrap_or(u32::MAX),
+            authorities: u32::try_from(keyed_authorities.count()).unwrap_or(u32::MAX),
             bits: self.value_bits(round)?,
         })
     }

@@ -15,6 +15,7 @@ use crate::workload::Workload;
 struct ForestTerms {
     network: Name,
     banks: Vec<Name>,
+    /// Only the authority with the tally, because scoring jobs name no other.
     authorities: Vec<Name>,
     class_bits: u16,
     quorum: u32,
@@ -31,7 +32,7 @@ impl ForestTerms {
         Some(Self {
             network: spec.network.clone(),
             banks: banks.cloned().collect(),
-            authorities: manifest.authorities.iter().map(|key| key.name.clone()).collect(),
+            authorities: Vec::from_iter(manifest.authorities.first().map(|key| key.name.clone())),
             class_bits: spec.class_bits,
             quorum: manifest.quorum,
             k_min: manifest.k_min,
@@ -41,6 +42,16 @@ impl ForestTerms {
         })
     }
 }
+
+/// A bank's notice to the authority that it has retired a forest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ForestRetired {
+    /// The forest's training.
+    pub training: Hash,
+    /// The bank that signs.
+    pub bank: Name,
+}
+crate::postcard_body!(ForestRetired, "quorate/pv-retired/1");
 
 /// One role's record of a kept forest. The count of each account is stored beside it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,6 +135,24 @@ impl ForestLedger {
     #[must_use]
     pub const fn training(&self) -> Hash {
         self.training
+    }
+
+    /// Returns the authority that keeps the forest's tally.
+    #[must_use]
+    pub fn find_authority(&self) -> Option<&Name> {
+        self.terms.authorities.first()
+    }
+
+    /// Returns whether a party is one of the forest's banks.
+    #[must_use]
+    pub fn has_bank(&self, party: &Name) -> bool {
+        self.terms.banks.contains(party)
+    }
+
+    /// Returns whether this role has retired the forest.
+    #[must_use]
+    pub const fn is_retired(&self) -> bool {
+        self.is_retired
     }
 
     /// Returns the limits of the forest's whole life.

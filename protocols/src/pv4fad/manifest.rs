@@ -2,7 +2,7 @@
 
 use quorate_crypto::sum::Ring;
 
-use super::{PROTOCOL_ID, PaymentsParams};
+use super::{PROTOCOL_ID, PaymentsParams, SEVERAL_AUTHORITIES_ID};
 use crate::job::Manifest;
 use crate::policy::NoiseSpec;
 use crate::rejection::{Code, Rejection};
@@ -13,12 +13,14 @@ impl Manifest {
     /// Whether a payment network and its banks take part in this job.
     #[must_use]
     pub const fn is_payments(&self) -> bool {
-        self.protocol == PROTOCOL_ID
+        matches!(self.protocol, PROTOCOL_ID | SEVERAL_AUTHORITIES_ID)
     }
 
     /// Returns whether the job only scores payments. Its training's noise is what counts, and
     /// [`ForestLedger::admit`](super::ledger::ForestLedger::admit) checks that.
-    pub(crate) const fn scores_payments(&self) -> bool {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn scores_payments(&self) -> bool {
         matches!(&self.workload, Workload::Payments(spec) if spec.only_scores())
     }
 
@@ -69,6 +71,9 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     }
     if manifest.sum_scheme()?.info().name != "elgamal" || manifest.ring != Ring::Z32 {
         return bad("jobs on payments are served with scheme elgamal and 32-bit words");
+    }
+    if spec.only_scores() && manifest.authorities.len() > 1 {
+        return bad("a scoring job names only the authority that keeps its model's tally");
     }
     manifest.workload.check().map_err(|e| Rejection::new(Code::BadManifest, e.to_string()))?;
     let banks = u32::try_from(spec.banks.len()).unwrap_or(u32::MAX);

@@ -8,7 +8,7 @@
 //! Roles: the **network** (payments and labels; draws the forest without data), at least `r_min`
 //! **banks** (accounts and flags; each holds a share of the key), the **authority** (mandatory
 //! share; recomputes, approves and opens once) and the **aggregator** (carries sealed messages,
-//! logs hashes).
+//! logs hashes). Any further authorities approve and charge a training: see `charges.rs`.
 //!
 //! **Class of a payment.** Each side, ordering and beneficiary, has a severity 0..=L (with the
 //! default L = 2: clean, soft, hard; the beneficiary's also covers a name mismatch). In training, each
@@ -46,13 +46,14 @@
 //!
 //! # Security
 //! Decisional Diffie-Hellman, a random oracle; parties follow the protocol or are blamed. See
-//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W21,
+//! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W22,
 //! and [`choice`](quorate_crypto::threshold::elgamal::choice) for the proofs. Noise protects
 //! accounts in training, but cannot hide a queried account's flag.
 
 pub mod aggregator;
 pub mod authority;
 pub mod bank;
+pub(crate) mod charges;
 pub(crate) mod counting;
 pub mod forest;
 pub(crate) mod ledger;
@@ -85,6 +86,7 @@ use crate::policy::noise::{add_share, room_of, scale_of};
 use crate::policy::{Charge, Mechanism, NoiseSpec, Unit};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
+use crate::round::messages::KeyCall;
 use crate::security_properties::{Guarantee, SecurityProperties};
 use crate::test_switches::are_weak_parameters_allowed;
 use crate::wire::{Body, Name, Signed, Verified, encode};
@@ -96,6 +98,9 @@ pub use relay::{Envelope, MAX_LETTER_BYTES};
 
 /// Number of this protocol in manifests.
 pub const PROTOCOL_ID: u16 = 4;
+/// Its number in a training with several authorities. A bank of an earlier release would check no charge, so it must reject such a job.
+#[doc(hidden)]
+pub const SEVERAL_AUTHORITIES_ID: u16 = 10;
 /// Most coordinates that are opened: trees x cells x class bits; their noise fits a message.
 pub const MAX_COORDINATES: u64 = 60_000;
 /// Most payments of one query.
@@ -146,6 +151,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
     leakage: "Noise cannot hide the class of a queried account. Query limits and a query log deter targeted queries. \
               Without noise, a cell with one row reveals that row's bits.",
     assumptions: &[
+        "With several authorities, each charges every training. The first by name is the authority of this card.",
         "The authority does not collude with T banks. Together they could read every flag.",
         "The network does not collude with the authority. Together they would know the rows behind each ciphertext. \
          They could also release any sum, even a single flag, and T honest banks would help to decrypt it.",
@@ -530,7 +536,10 @@ impl PaymentsTerms {
     /// # Errors
     /// [`Code::BadManifest`], [`Code::BadKey`].
     pub fn of(manifest: &Manifest, key: &JobKey) -> Result<Self, Rejection> {
-        let call = key.keying().call();
+        Self::of_call(manifest, key.keying().call())
+    }
+
+    fn of_call(manifest: &Manifest, call: &KeyCall) -> Result<Self, Rejection> {
         let network = call.network.clone();
         let authority = manifest.authorities.first().cloned();
         Ok(Self {

@@ -64,7 +64,7 @@ pub enum UnlistedJobs {
 pub struct KnownJobs {
     /// The number of rounds that it has charged in each job, by a hash of its id, so that no party learns another's.
     pub rounds: BTreeMap<Hash, u64>,
-    /// What holds for all other jobs.
+    /// What holds for all other jobs. Only parties of 0.8.0 go by it.
     pub unlisted: UnlistedJobs,
 }
 
@@ -84,18 +84,10 @@ impl KnownJobs {
         self.unlisted = self.unlisted.max(source.unlisted.min(UnlistedJobs::Reviewed));
     }
 
-    /// Returns the first missing one of a party's `jobs`, which come in their order and with the number of their opened rounds.
+    /// Returns whether the authority has charged at least so many `rounds` of a job.
     #[must_use]
-    pub fn find_missing<'a>(&self, jobs: &'a [(String, u64)]) -> Option<&'a str> {
-        let find = |job: &str| self.rounds.get(&Self::hide(job));
-        let is_excused = |(job, _): &&(String, u64)| match self.unlisted {
-            UnlistedJobs::Unknown => false,
-            UnlistedJobs::Reviewed => find(job).is_none(),
-            UnlistedJobs::Waived => true,
-        };
-        let is_missing =
-            |(job, round): &&(String, u64)| find(job).is_none_or(|known| known < round);
-        jobs.iter().skip_while(is_excused).find(is_missing).map(|(job, _)| job.as_str())
+    pub fn has_rounds(&self, job: &str, rounds: u64) -> bool {
+        self.rounds.get(&Self::hide(job)).is_some_and(|known| *known >= rounds)
     }
 }
 
@@ -219,29 +211,7 @@ pub async fn follow_moves(store: &Store, urls: &[String]) -> Result<Vec<String>,
 
 #[cfg(test)]
 mod tests {
-    use super::{Inheritance, KnownJobs, Name, UnlistedJobs};
-
-    #[test]
-    fn a_successor_must_know_each_job_up_to_its_last_opened_round() {
-        use UnlistedJobs::{Reviewed, Unknown, Waived};
-        let jobs = [("a", 0), ("b", 5), ("c", 0)].map(|(job, round)| (job.to_owned(), round));
-        for (listed, unlisted, missing, missing_at_heir) in [
-            (&[("a", 0), ("b", 5), ("c", 0)][..], Unknown, None, None),
-            (&[("a", 0), ("b", 4), ("c", 0)], Unknown, Some("b"), Some("b")),
-            (&[("b", 5), ("c", 0)], Unknown, Some("a"), Some("a")),
-            (&[("b", 5), ("c", 0)], Reviewed, None, None),
-            (&[("b", 5)], Reviewed, Some("c"), Some("c")),
-            (&[("b", 5)], Waived, None, Some("c")),
-        ] {
-            let rounds = listed.iter().map(|(job, round)| (KnownJobs::hide(job), *round)).collect();
-            let (known, mut heir) = (KnownJobs { rounds, unlisted }, KnownJobs::default());
-            heir.merge(&known);
-            assert_eq!(
-                (known.find_missing(&jobs), heir.find_missing(&jobs)),
-                (missing, missing_at_heir)
-            );
-        }
-    }
+    use super::{Inheritance, Name};
 
     #[test]
     fn only_a_later_import_from_a_witness_covers_a_job() {

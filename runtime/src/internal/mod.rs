@@ -2,11 +2,15 @@
 
 mod backup;
 pub mod joining;
+mod kept_models;
+mod losses;
 mod throttle;
 pub mod vectors;
 
 pub use backup::BackupContents;
 use chrono::{DateTime, Utc};
+pub use kept_models::{KeptKind, KeptModel};
+pub use losses::{AcceptedLoss, LossReport, LossScope};
 pub use throttle::ThrottledMessage;
 
 pub use crate::accountant::limit::{

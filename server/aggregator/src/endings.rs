@@ -1,4 +1,4 @@
-//! Tells the authority of a threshold or payments job that the job has ended, so that it erases its share of the key.
+//! Tells the first authority of a threshold or payments job that the job has ended, so that it erases its share of the key.
 
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::internal::JobEnded;

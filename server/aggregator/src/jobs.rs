@@ -32,7 +32,7 @@ use serde_json::json;
 
 use super::PageQuery;
 use super::kinds::{MachineKind, Standing};
-use super::{Aggregator, SharedAggregator, accounts, directory, endings, evaluations};
+use super::{Aggregator, SharedAggregator, accounts, directory, endings, evaluations, kept_models};
 use crate::records::EARLIER_MODEL;
 
 pub(crate) async fn create(
@@ -69,9 +69,11 @@ pub(super) async fn create_job(
     let mut salt = [0; 16];
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
-    let authorities = aggregator.authorities.all()?.iter().map(|known| known.info.key()).collect();
+    // The sealed edition is known only once every authority has answered.
+    aggregator.authorities.all()?;
     let job =
         draft.resolve(Services { sealed_edition: aggregator.authorities.find_sealed_edition() })?;
+    let authorities = kept_models::choose_authorities(aggregator, job.workload()).await?;
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;
     let (job, kind) = (manifest.hash(), MachineKind::for_manifest(&manifest));

@@ -18,6 +18,7 @@ mod evaluations;
 mod forgotten;
 mod frame;
 mod jobs;
+mod kept_models;
 mod key_posts;
 mod kinds;
 mod lost_files;
@@ -165,6 +166,7 @@ pub(crate) struct Aggregator {
     stopping: watch::Sender<bool>,
 }
 
+pub use kept_models::list_kept_models;
 pub use lost_files::{count_jobs, find_lost_file, find_lost_file_in};
 pub(crate) use page_query::PageQuery;
 pub use result_entry::ResultEntry;

@@ -63,6 +63,7 @@ pub(crate) async fn register(
     }
     let tagged = super::tag_keys::note_job(&authority, &manifest, query.as_deref()).await?;
     let forest = super::forests::admit(&authority, &manifest).await?;
+    let affordable = super::charges::check_budget(&authority, &manifest).await?;
     let (parties, state) = (authority.parties(), authority.clone());
     let register = move |known: Option<AuthorityJob>, cx: &mut Context<'_>| {
         let config = &state.config;
@@ -71,7 +72,8 @@ pub(crate) async fn register(
                 Rejection::new(Code::BadManifest, "the manifest names another tenant").into()
             );
         }
-        if manifest.is_threshold() && state.aggregator().is_none() {
+        let decrypts = manifest.is_threshold() && !manifest.has_key_without(&config.name);
+        if decrypts && state.aggregator().is_none() {
             let why = "this authority was started without --aggregator, so it cannot fetch the ciphertexts of a threshold job";
             return Err(Rejection::new(Code::BadManifest, why).into());
         }
@@ -86,6 +88,7 @@ pub(crate) async fn register(
                 check_uncharged(has_entry)?;
                 manifest.check_new()?;
                 config.policy().check(&manifest)?;
+                affordable?;
                 let epoch = state.driver.epoch();
                 AuthorityJob::register(cx, &config.name, epoch, &config.minima, *manifest)?
             }

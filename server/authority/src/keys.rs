@@ -1,6 +1,6 @@
 //! `POST /v1/jobs/{job}/keys`: the functional key of a promised set, against all promises; and the
-//! key's bytes under `/keys/{label}`. In a threshold job the functional key is this authority's
-//! partial decryption of the sum.
+//! key's bytes under `/keys/{label}`. In a threshold job the functional key is the first authority's
+//! partial decryption of the sum, and empty at the others.
 //!
 //! With `?chunks=true`, a key that follows from the shared keys alone is appended to the answer and is not stored. If that
 //! transfer breaks, the aggregator repeats the request without the query, and downloads the stored key in chunks.
@@ -227,6 +227,9 @@ async fn write_functional(
 ) -> Result<BlobWriter, Problem> {
     if manifest.is_sealed() {
         return write_sealed(authority, manifest, work, writer).await;
+    }
+    if manifest.has_key_without(&authority.config.name) {
+        return Ok(writer);
     }
     let me = (&authority.config.name, authority.driver.identity());
     let members = if manifest.is_masked() { Vec::new() } else { work.shared_keys(manifest, me)? };

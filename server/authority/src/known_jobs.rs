@@ -1,4 +1,4 @@
-//! Implements `GET /v1/authority/jobs`, by which a party checks that a successor knows its jobs.
+//! Implements `GET /v1/authority/jobs`, by which a party checks that its authorities still know its jobs.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,12 @@ use quorate_runtime::store::{Batch, Store, StoreError};
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 
+use super::SharedAuthority;
 use super::records::{INHERITED_JOBS, JOB, PAYMENTS_JOB, VERTICAL_JOB};
-use super::{SharedAuthority, review};
 
 /// Events of a round of sums, an epoch of a vertical job, and a version of a payments model.
-const ANSWERED: [&str; 4] = ["key.promised", "scores.released", "leaves.released", "cells.summed"];
+const ANSWERED: [&str; 5] =
+    ["key.promised", "scores.released", "leaves.released", "cells.summed", "version.charged"];
 
 /// Returns the jobs that the authority has taken over.
 async fn load_inherited(store: &Store) -> Result<KnownJobs, StoreError> {
@@ -22,7 +23,12 @@ async fn load_inherited(store: &Store) -> Result<KnownJobs, StoreError> {
     Ok(known.transpose()?.unwrap_or_default())
 }
 
-/// Returns the write that takes over the jobs of a `source`, or waives all others.
+/// Returns whether the authority has taken over from one that was recovered.
+pub(crate) async fn has_recovered_source(store: &Store) -> Result<bool, StoreError> {
+    Ok(load_inherited(store).await?.unlisted == UnlistedJobs::Reviewed)
+}
+
+/// Returns the write that takes over the jobs of a `source`. If a successor `is_waived`, parties of 0.8.0 need no others.
 pub(crate) async fn inherit(
     store: &Store,
     source: &KnownJobs,
@@ -36,20 +42,26 @@ pub(crate) async fn inherit(
     Ok(Batch::new().put_record(INHERITED_JOBS, "", encode(&known)))
 }
 
-pub(super) async fn list(State(authority): State<SharedAuthority>) -> Answer {
-    let (store, mut rounds) = (authority.driver.store(), BTreeMap::new());
+/// Returns the jobs that the authority took part in, or has taken over.
+pub(crate) async fn collect(store: &Store) -> Result<KnownJobs, StoreError> {
+    let mut rounds = BTreeMap::new();
     for kind in [JOB, VERTICAL_JOB, PAYMENTS_JOB] {
         for job in store.list_machines(kind).await? {
             rounds.insert(KnownJobs::hide(&job), store.count_rounds(&job, &ANSWERED).await?);
         }
     }
-    let has_waived = authority.inheritance.as_ref().is_some_and(|own| own.waived_ms > 0);
-    let has_gap = has_waived || authority.parties().first_epoch > 0;
-    let unlisted = if has_gap { UnlistedJobs::Reviewed } else { UnlistedJobs::Unknown };
     let mut known = load_inherited(store).await?;
-    known.merge(&KnownJobs { rounds, unlisted });
-    if review::is_history_incomplete(store).await? {
+    known.merge(&KnownJobs { rounds, unlisted: UnlistedJobs::Unknown });
+    Ok(known)
+}
+
+pub(super) async fn list(State(authority): State<SharedAuthority>) -> Answer {
+    let mut known = collect(authority.driver.store()).await?;
+    let has_waived = authority.inheritance.as_ref().is_some_and(|known| known.waived_ms > 0);
+    if authority.is_history_incomplete {
         known.unlisted = UnlistedJobs::Waived;
+    } else if has_waived || authority.parties().first_epoch > 0 {
+        known.unlisted = known.unlisted.max(UnlistedJobs::Reviewed);
     }
     routes::packed(&known)
 }

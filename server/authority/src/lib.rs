@@ -1,5 +1,5 @@
 //! The key authority: it shares a key with every party, promises one frozen set per round, and
-//! releases one functional key for it, without seeing a ciphertext. In a threshold job it takes part
+//! releases one functional key for it, without seeing a ciphertext. In a threshold job the first authority takes part
 //! in the job's key instead, and its answer is a partial decryption of the ciphertexts of the frozen
 //! set, which it fetches from the aggregator its operator names.
 //!
@@ -10,6 +10,7 @@ mod about;
 pub mod backup;
 mod bounds;
 mod budget;
+mod charges;
 pub mod commands;
 mod companions;
 mod computation_lock;
@@ -26,12 +27,14 @@ mod forests;
 mod health;
 mod invitations;
 mod jobs;
+mod kept_models;
 #[doc(hidden)]
 pub mod key_chunks;
 mod key_posts;
 mod keys;
 mod known_jobs;
 mod log_evidence;
+mod losses;
 mod members;
 pub mod operations;
 mod partial;
@@ -115,7 +118,7 @@ pub struct AuthorityConfig {
     /// The least it accepts in a manifest.
     pub minima: AcceptanceMinimums,
     /// Address of the aggregator whose ciphertexts it decrypts in threshold jobs; without it, it
-    /// signs off none.
+    /// signs off none in which it is the first authority.
     pub aggregator: Option<String>,
     /// The most epsilon that any data set may spend here, whatever its jobs say. The store remembers it. In this run, it implies
     /// [`AcceptanceMinimums::require_noise`]; [`AcceptanceMinimums::data_sets`] says what it is a limit of.
@@ -332,6 +335,7 @@ async fn serve_store(
     if accounts_closed {
         tracing::warn!("jobs with noise are rejected until you run `quorate authority accounts`");
     }
+    losses::KnownLosses::fix(&store).await?;
     let inheritance = review::load_inheritance(&store).await?;
     let is_history_incomplete = review::is_history_incomplete(&store).await?;
     let first_epoch = epochs::first(&store).await?;
@@ -425,17 +429,15 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
     use MethodFilter as M;
     let (all, operator, service) = (&[Right::Everyone], &[Right::Operator], &[Right::Service]);
     let watching = &[Right::Operator, Right::Observer];
+    let checking = &[Right::Operator, Right::Observer, Right::Party];
     let budget = &[Right::Operator, Right::Observer, Right::Party, Right::Service];
     let job = |rest: &str| format!("/v1/jobs/{{job}}/{rest}");
     Routes::new(guard)
         .on(M::GET, "/v1/authority", all, about::about)
         .on(M::GET, "/v1/authority/successions", all, about::successions)
-        .on(
-            M::GET,
-            "/v1/authority/jobs",
-            &[Right::Operator, Right::Observer, Right::Party],
-            known_jobs::list,
-        )
+        .on(M::GET, "/v1/authority/jobs", checking, known_jobs::list)
+        .on(M::GET, "/v1/authority/losses", checking, losses::report)
+        .on(M::GET, "/v1/authority/models", watching, kept_models::list)
         // The request proves itself: by an invitation, or by the keys before.
         .on(M::POST, "/v1/enrollments", all, enrollments::enroll)
         .on(M::GET, "/v1/authority/encapsulation-key", all, encapsulations::key)
@@ -467,6 +469,8 @@ fn router(authority: &SharedAuthority, guard: &Arc<AccessGuard>, is_log_public: 
         // Parties have their identifiers evaluated here.
         .long(M::POST, &job("vertical"), &[Right::Service, Right::Party], vertical::ask)
         .long(M::POST, &job("payments"), service, payments::letter)
+        .on(M::POST, &job("charges"), &[Right::Party], charges::charge)
+        .on(M::POST, &job("retirement"), &[Right::Party], forests::take_notice)
         .long(M::POST, &job("end"), service, endings::end)
         .on(M::POST, &job("tombstones"), service, abort_certificates::bury)
         .on(M::DELETE, "/v1/forests/{job}", operator, forests::retire)

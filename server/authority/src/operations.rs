@@ -45,6 +45,14 @@ pub fn list() -> Vec<Operation> {
             "GET /v1/authority/jobs",
             "Returns hashes of the jobs that the authority took part in or has taken over",
         ),
+        fetch(
+            "GET /v1/authority/losses",
+            "Returns the losses of sums that operators have accepted",
+        ),
+        fetch(
+            "GET /v1/authority/models",
+            "Returns the kept models, with the authorities that they need",
+        ),
         exchange("POST /v1/enrollments", "Enrols the keys of a party or of the aggregator"),
         fetch("GET /v1/authority/encapsulation-key", "Returns the authority's signed X-Wing key"),
         submit("POST /v1/encapsulations", "Moves a party to hybrid keys with this authority")
@@ -145,6 +153,9 @@ pub fn list() -> Vec<Operation> {
             "Evaluates blinded identifiers and releases keys for a vertical job",
         ),
         exchange("POST /v1/jobs/{job}/payments", "Handles the messages of a payments job"),
+        exchange("POST /v1/jobs/{job}/charges", "Charges a version of a payments training"),
+        submit("POST /v1/jobs/{job}/retirement", "Retires a payments model at a bank's request")
+            .with(204),
     ]);
     all
 }

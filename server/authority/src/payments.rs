@@ -16,6 +16,7 @@ use quorate_crypto::threshold::elgamal::choice::ChoiceKey;
 use quorate_crypto::threshold::{KeySecret, ThresholdKey, ThresholdScheme};
 use quorate_protocols::job::{Manifest, RosterEntry};
 use quorate_protocols::machine::{AuditEvent, Output};
+use quorate_protocols::policy::Charge;
 use quorate_protocols::pv4fad::authority::{
     AuthorityTools, PaymentsAuthorityJob, PaymentsAuthorityOutput,
 };
@@ -336,8 +337,9 @@ async fn commit(
         match output {
             Output::Send { message, .. } => answers.push(message),
             Output::Work(keep) => batch = tools.kept.put(batch, &keep),
-            Output::Charge(charge) => rest.push(Output::Charge(charge)),
-            Output::Refund(charge) => rest.push(Output::Refund(charge)),
+            // All authorities book a job under its manifest, so that a comparison of their accounts counts it once.
+            Output::Charge(charge) => rest.push(Output::Charge(Charge { job: id, ..charge })),
+            Output::Refund(charge) => rest.push(Output::Refund(Charge { job: id, ..charge })),
             Output::Log(audit_event) => rest.push(Output::Log(audit_event)),
             Output::Reject(why) => rejection = Some(why),
         }

@@ -9,7 +9,11 @@ pub(crate) const JOB: &str = "authority-job";
 pub(crate) const VERTICAL_JOB: &str = "vertical-authority-job";
 /// Kind of the machines of payments jobs.
 pub(crate) const PAYMENTS_JOB: &str = "payments-authority-job";
-/// Kind of the record with the jobs that a successor has taken over.
+/// Kind of the records with the hash of the counts that were charged for another authority's key, by job and version.
+pub(crate) const CHARGED_VERSION: &str = "charged-version";
+/// Kind of the records with the bank that has retired a forest, by forest.
+pub(crate) const RETIRING_BANK: &str = "retiring-bank";
+/// Kind of the record with the jobs that the authority has from a backup or from other authorities.
 pub(crate) const INHERITED_JOBS: &str = "inherited-jobs";
 /// Its keys: one record.
 pub(crate) const IDENTITY: &str = "authority";
@@ -48,7 +52,10 @@ pub(crate) const COMPANIONS: &str = "companions";
 /// Kind of the records of frozen sets, by hash.
 pub(crate) const FREEZE: &str = "freeze";
 /// Kind of the record that exists from a recovery until the operator has decided about the sums that the history lacks.
+/// It describes the gap, or is empty if an earlier version wrote it.
 pub(crate) const HISTORY_INCOMPLETE: &str = "history-incomplete";
+/// Kind of the record with the losses of sums that an operator has accepted.
+pub(crate) const LOSSES: &str = "accepted-losses";
 /// Kind of the records with the chunks of long functional keys in PostgreSQL, by job, label and hash.
 pub(crate) const KEY_CHUNK: &str = "released-key-chunk";
 /// Kind of the records with the newest opened run of a search, by job.

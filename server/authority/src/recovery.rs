@@ -30,19 +30,25 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::{Zeroize as _, Zeroizing};
 
+use super::losses::{HistoryGap, KnownLosses, LoneJobs};
 use super::records::{
-    CLOSED_ACCOUNTS, COMPANIONS, ENCAPSULATION, HISTORY_INCOMPLETE, IDENTITY, INVITED_AGGREGATOR,
-    LAST_BACKUP, MEMBER, NAME, PARTY, SUCCESSIONS, SUCCESSOR, TAGGING_AGGREGATOR, TENANT,
+    CLOSED_ACCOUNTS, COMPANIONS, ENCAPSULATION, HISTORY_INCOMPLETE, IDENTITY, INHERITED_JOBS,
+    INVITED_AGGREGATOR, KEY_SECRET, LAST_BACKUP, LOSSES, MEMBER, NAME, PARTY, SUCCESSIONS,
+    SUCCESSOR, TAGGING_AGGREGATOR, TENANT,
 };
 use super::review::load_inheritance;
-use super::{epochs, members};
+use super::{epochs, known_jobs, members};
 
 /// How a backup begins, before it is encrypted.
 const FORMAT: &[u8] = b"quorate-backup-1\n";
 /// Kinds of the records that outlive jobs and keys. Invitations and tokens do not: one that was used or revoked
 /// since would count again.
-const LASTING: [&str; 13] = [
+const LASTING: [&str; 16] = [
     NAME,
+    INHERITED_JOBS,
+    LOSSES,
+    // In a backup, the gap that a recovery from it will have.
+    HISTORY_INCOMPLETE,
     BUDGET_LIMIT,
     PARTY,
     COMPANIONS,
@@ -96,7 +102,7 @@ pub fn most_charged(manifest: &Manifest) -> Option<(Name, JobCharges)> {
     Some((charge.noise.data_set.clone(), JobCharges::in_full(&charge.noise, 0..rounds)))
 }
 
-async fn manifests<M: Stored>(
+pub(crate) async fn manifests<M: Stored>(
     store: &Store,
     kind: &str,
     manifest: impl Fn(&M) -> &Manifest,
@@ -132,14 +138,26 @@ impl Lasting {
         BackupContents { parties, spent, ..BackupContents::new("authority", name, key) }
     }
 
-    async fn of(store: &Store) -> anyhow::Result<Self> {
+    /// Reads a store that was current at `at_ms`.
+    async fn of(store: &Store, at_ms: u64) -> anyhow::Result<Self> {
         let name = name_of(store).await?.context("this is not an authority's store")?;
         let keys = StoredIdentity::load(store, IDENTITY).await?.context("it has no keys")?;
         let (mut signing, secret) = ([0; 32], keys.identity.to_bytes());
         signing.copy_from_slice(secret.expose().split_at(32).0);
         let key = public(&name, &keys);
+        let jobs = manifests(store, super::JOB, AuthorityJob::manifest).await?;
+        // The jobs are read before the history of sums, so that the list names no round which the history lacks.
+        let derived = [
+            (INHERITED_JOBS, encode(&known_jobs::collect(store).await?)),
+            (LOSSES, encode(&KnownLosses::load_for_backup(store).await?)),
+            (HISTORY_INCOMPLETE, encode(&foresee_gap(store, &jobs, at_ms).await?)),
+        ];
         let mut records = Vec::new();
         for kind in LASTING {
+            if let Some((_, value)) = derived.iter().find(|(of, _)| *of == kind) {
+                records.push((kind.to_owned(), String::new(), value.clone()));
+                continue;
+            }
             let mut of_kind = store.list_records(kind, "").await?;
             if kind == ENCAPSULATION {
                 // With the signature key, a quantum computer would open them.
@@ -148,7 +166,6 @@ impl Lasting {
             records.extend(of_kind.into_iter().map(|(key, value)| (kind.to_owned(), key, value)));
         }
         let mut running = closed(store).await?.unwrap_or_default();
-        let jobs = manifests(store, super::JOB, AuthorityJob::manifest).await?;
         let vertical = fedv::authority::VerticalAuthorityJob::manifest;
         let vertical = manifests(store, "vertical-authority-job", vertical).await?;
         for manifest in jobs.iter().chain(&vertical) {
@@ -158,6 +175,24 @@ impl Lasting {
         }
         Ok(Self { key, signing, records, books: Books::read(store).await?, running })
     }
+}
+
+/// Returns the gap that a store with these `jobs` has if it is restored to its state at `at_ms`.
+async fn foresee_gap(store: &Store, jobs: &[Manifest], at_ms: u64) -> anyhow::Result<HistoryGap> {
+    let is_from_earlier_version = store.get_record(LOSSES, "").await?.is_none();
+    let mut lone_jobs = if is_from_earlier_version { LoneJobs::IfFirst } else { LoneJobs::None };
+    for job in jobs.iter().filter(|job| job.authorities.len() == 1 && !job.scores_payments()) {
+        // A job opens nothing once this authority has erased its part of the key.
+        if !store.list_keys(KEY_SECRET, &format!("{}/", job.hash())).await?.is_empty() {
+            lone_jobs = LoneJobs::Running;
+        }
+    }
+    let earlier = HistoryGap::load(store).await?;
+    Ok(HistoryGap {
+        backup_ms: earlier.and_then(|gap| gap.backup_ms).or(Some(at_ms)),
+        lone_jobs: earlier.map_or(lone_jobs, |gap| gap.lone_jobs.max(lone_jobs)),
+        is_succession: earlier.is_some_and(|gap| gap.is_succession),
+    })
 }
 
 fn public(name: &Name, keys: &StoredIdentity) -> AuthorityKey {
@@ -207,7 +242,7 @@ pub(super) async fn accounts_closed(store: &Store) -> anyhow::Result<bool> {
 
 /// What a backup holds, in the clear.
 pub(super) async fn backup(store: &Store) -> anyhow::Result<Zeroizing<Vec<u8>>> {
-    let lasting = Zeroizing::new(encode(&Lasting::of(store).await?));
+    let lasting = Zeroizing::new(encode(&Lasting::of(store, now_ms()).await?));
     // One allocation of the whole length: a growing one leaves secrets behind.
     let mut bytes = Zeroizing::new(Vec::with_capacity(FORMAT.len() + lasting.len()));
     bytes.extend_from_slice(FORMAT);
@@ -244,7 +279,7 @@ pub fn describe_backup(bytes: &[u8], delta: f64) -> anyhow::Result<Option<Backup
 /// Failures of the store.
 #[doc(hidden)]
 pub async fn describe_store(store: &Store, delta: f64) -> anyhow::Result<BackupContents> {
-    Ok(Lasting::of(store).await?.describe(delta))
+    Ok(Lasting::of(store, now_ms()).await?.describe(delta))
 }
 
 /// An authority's name and the epoch of its new keys.
@@ -313,7 +348,10 @@ pub async fn recover(
     tenant: Option<Name>,
 ) -> anyhow::Result<Renewed> {
     let lasting = match backup {
-        None => Lasting::of(store).await?,
+        None => {
+            let newest = store.facts_before(u64::MAX, 1).await?;
+            Lasting::of(store, newest.first().map_or(0, |entry| entry.fact.at_ms)).await?
+        }
         Some(bytes) => {
             if let Some(name) = name_of(store).await? {
                 bail!(
@@ -346,7 +384,10 @@ pub async fn recover(
     for (_, party, _) in lasting.records.iter().filter(|(kind, ..)| kind == PARTY) {
         batch = members::put_unconfirmed(batch, &Name::new(party)?, record(MEMBER, party))?;
     }
-    batch = batch.put_record(HISTORY_INCOMPLETE, "", Vec::new());
+    if record(HISTORY_INCOMPLETE, "").is_none() {
+        // An earlier version wrote the backup.
+        batch = batch.put_record(HISTORY_INCOMPLETE, "", Vec::new());
+    }
     let tenant = tenant_of(record(NAME, TENANT), tenant)?;
     let chain = record(SUCCESSIONS, "").map(decode_own).transpose()?;
     let mut chain: Vec<SignedSuccession> = chain.unwrap_or_default();
@@ -380,8 +421,10 @@ pub(crate) async fn become_successor(store: &Store) -> anyhow::Result<()> {
     let name = name_of(store).await?.context("this is not an authority's store")?;
     let running = closed(store).await?.unwrap_or_default();
     let known = load_inheritance(store).await?.unwrap_or_default();
-    let batch = Batch::new().put_record(NAME, SUCCESSOR, encode(&known));
-    let batch = batch.put_record(HISTORY_INCOMPLETE, "", Vec::new());
+    let gap = HistoryGap::load(store).await?.unwrap_or(HistoryGap::OF_SUCCESSOR);
+    let batch = HistoryGap { is_succession: true, ..gap }.write();
+    let batch = batch.and(KnownLosses::load(store).await?.write());
+    let batch = batch.put_record(NAME, SUCCESSOR, encode(&known));
     let event = AuditRecord { body: json!({}), ..fact(&name, "authority.took-over", 0) };
     Ok(store.commit(batch.put_record(CLOSED_ACCOUNTS, "", encode(&running)).fact(event)).await?)
 }
@@ -439,7 +482,7 @@ async fn parties(store: &Store) -> anyhow::Result<usize> {
 
 /// Opens the accounts after a recovery, with the charges that other authorities know: nothing is opened
 /// without all of them, so theirs are whole. A running job that none of `others` knows is charged in full, and
-/// so is one of `created` that these accounts do not know.
+/// so is one of `created` that neither they nor these accounts know.
 ///
 /// # Errors
 /// Accounts that are open, charges with a meaningless epsilon or delta, failures of the store.
@@ -496,7 +539,7 @@ mod tests {
         store.commit(StoredIdentity::generate(0).put(batch, IDENTITY)).await.unwrap();
         let lasting = decode_backup(&backup(&store).await.unwrap()).unwrap();
         assert_eq!(
-            lasting.records[1..],
+            lasting.records[4..],
             [(ENCAPSULATION.to_owned(), "bank/0/0".to_owned(), Vec::new())]
         );
     }

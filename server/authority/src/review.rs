@@ -21,9 +21,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::companions::{self, DifferencingGuard};
+use super::losses::{HistoryGap, KnownLosses, LossSource};
 use super::members::Members;
 use super::records::{HISTORY_INCOMPLETE, INVITED_AGGREGATOR, NAME, SUCCESSOR, TENANT};
-use super::{Authority, SharedAuthority, known_jobs, recovery};
+use super::{Authority, SharedAuthority, epochs, known_jobs, recovery};
 
 const REMEDY: &str = "stop the authority and run `quorate authority review --store DIR`";
 
@@ -45,8 +46,12 @@ pub(crate) struct ReviewDecisions {
     pub others: Vec<AuthorityHistory>,
     /// The parties of those authorities, with their organisations.
     pub(crate) listed: Vec<ListedParty>,
-    /// Whose jobs those authorities know. Empty unless their budgets are taken over, too.
-    pub(crate) inheritance: (Inheritance, KnownJobs),
+    /// The jobs that those authorities know.
+    pub(crate) jobs: KnownJobs,
+    /// The sums that they lack.
+    pub(crate) losses: Vec<LossSource>,
+    /// Whose jobs they know, by time. Empty unless their budgets are taken over, too.
+    pub(crate) inheritance: Inheritance,
     /// Parties that were removed, or whose keys have changed.
     pub remove: Vec<Name>,
     /// Whether the keys of all other parties are still valid.
@@ -67,8 +72,10 @@ pub(crate) struct ReviewOutcome {
     pub(crate) unchecked_aggregator: Option<VerifyKey>,
     /// The parties that still need a decision.
     pub(crate) unconfirmed: Vec<RosterEntry>,
-    /// Whether the history still needs a decision.
-    pub(crate) is_history_incomplete: bool,
+    /// Why the history still needs a decision.
+    pub(crate) shortfall: Option<&'static str>,
+    /// Whether an operator has accepted a loss of sums, now or earlier.
+    pub(crate) may_lack_sums: bool,
 }
 
 pub(super) async fn is_history_incomplete(store: &Store) -> Result<bool, StoreError> {
@@ -100,6 +107,8 @@ pub(crate) async fn review(
     let ReviewDecisions {
         others,
         listed,
+        jobs,
+        losses: sources,
         inheritance,
         remove,
         keeps_parties,
@@ -117,7 +126,7 @@ pub(crate) async fn review(
             "no party {party} is enrolled here, so nothing was changed; correct --remove"
         );
     }
-    let was_incomplete = is_history_incomplete(store).await?;
+    let gap = HistoryGap::load(store).await?;
     let (mut batch, mut kept, mut removed) = (Batch::new(), Vec::new(), Vec::new());
     let mut unconfirmed = Vec::new();
     for entry in members.names().filter_map(|party| members.keys_of(party)) {
@@ -146,9 +155,10 @@ pub(crate) async fn review(
     if is_aggregator_removed {
         batch = batch.del_record(INVITED_AGGREGATOR, "");
     }
-    let is_accepted = was_incomplete && others.is_empty() && *accepts_forgotten_sums;
-    let is_decided = is_accepted || !others.is_empty();
-    if is_decided {
+    let mut losses = KnownLosses::load(store).await?;
+    let mut shortfall = gap.and_then(|gap| gap.find_shortfall(&name, sources));
+    let is_accepted = shortfall.take_if(|_| *accepts_forgotten_sums).is_some();
+    if is_accepted || !others.is_empty() {
         let own = DifferencingGuard::open(store).await?.ledger();
         let mut sums = CompanionHistory::clone(&own);
         others.iter().for_each(|other| sums.merge(&other.sums));
@@ -166,18 +176,24 @@ pub(crate) async fn review(
         if is_accepted {
             sums.withdraw_consents();
         }
-        if was_incomplete {
-            batch = batch.and(companions::write_review_time(now_ms()));
-        }
-        if let Some(mut known) = load_inheritance(store).await? {
-            known.merge(&inheritance.0);
-            batch = batch.and(known_jobs::inherit(store, &inheritance.1, is_accepted).await?);
+        batch = batch.and(companions::write(&sums));
+        // Without a gap, the budgets do not follow, so the authority must not claim to know the others' jobs.
+        if let Some(gap) = gap {
+            losses.import(store, sources).await?;
             if is_accepted {
-                known.waived_ms = now_ms();
+                losses.accept(&gap, &name, epochs::first(store).await?);
             }
-            batch = batch.put_record(NAME, SUCCESSOR, encode(&known));
+            let is_waived = is_accepted && gap.is_succession;
+            batch = batch
+                .and(losses.write())
+                .and(known_jobs::inherit(store, jobs, is_waived).await?)
+                .and(update_inheritance(store, inheritance, is_accepted).await?)
+                .and(companions::write_review_time(now_ms()));
+            batch = match shortfall {
+                Some(_) => batch.and(gap.write()),
+                None => batch.del_record(HISTORY_INCOMPLETE, ""),
+            };
         }
-        batch = batch.and(companions::write(&sums)).del_record(HISTORY_INCOMPLETE, "");
     }
     if !batch.is_empty() {
         let compared: Vec<&Name> = others.iter().map(|other| &other.name).collect();
@@ -189,7 +205,6 @@ pub(crate) async fn review(
         let event = AuditRecord { body, ..recovery::fact(&name, "recovery.reviewed", 0) };
         store.commit(batch.fact(event)).await?;
     }
-    let is_history_incomplete = was_incomplete && !is_decided;
     let unchecked_aggregator =
         members.aggregator.filter(|_| others.iter().all(|other| other.aggregator.is_none()));
     Ok(ReviewOutcome {
@@ -197,8 +212,23 @@ pub(crate) async fn review(
         unchecked_aggregator,
         is_aggregator_removed,
         unconfirmed,
-        is_history_incomplete,
+        shortfall,
+        may_lack_sums: losses.may_lack_sums(),
     })
+}
+
+/// Returns the write that updates a successor's times. Parties that retired an authority with version 0.7.0 go by them.
+async fn update_inheritance(
+    store: &Store,
+    imported: &Inheritance,
+    is_waived: bool,
+) -> anyhow::Result<Batch> {
+    let Some(mut known) = load_inheritance(store).await? else { return Ok(Batch::new()) };
+    known.merge(imported);
+    if is_waived {
+        known.waived_ms = now_ms();
+    }
+    Ok(Batch::new().put_record(NAME, SUCCESSOR, encode(&known)))
 }
 
 impl Authority {
@@ -274,6 +304,7 @@ pub(super) async fn history(State(authority): State<SharedAuthority>) -> Answer 
 #[cfg(test)]
 mod tests {
     use quorate_protocols::policy::companions::{Consent, DataSet, Tables};
+    use quorate_runtime::internal::LossReport;
 
     use super::*;
 
@@ -300,7 +331,7 @@ mod tests {
         DifferencingGuard::open(&store).await.unwrap();
         let batch = companions::write(&sum_of(5))
             .put_record(NAME, "", b"auth-1".to_vec())
-            .put_record(HISTORY_INCOMPLETE, "", Vec::new());
+            .and(HistoryGap::OF_SUCCESSOR.write());
         store.commit(batch).await.unwrap();
         (dir, store)
     }
@@ -309,15 +340,8 @@ mod tests {
         let (tenant, parties) = (name("default"), Vec::new());
         let other =
             AuthorityHistory { name: name("auth-2"), tenant, parties, aggregator: None, sums };
-        ReviewDecisions {
-            inheritance: Default::default(),
-            others: vec![other],
-            listed: Vec::new(),
-            remove: Vec::new(),
-            keeps_parties: false,
-            accepts_forgotten_sums: false,
-            accept_exposed: Vec::new(),
-        }
+        let source = LossSource { name: name("auth-2"), report: LossReport::default() };
+        ReviewDecisions { others: vec![other], losses: vec![source], ..ReviewDecisions::default() }
     }
 
     #[tokio::test]
@@ -330,7 +354,8 @@ mod tests {
         assert!(is_history_incomplete(&store).await.unwrap());
         assert_eq!(*DifferencingGuard::open(&store).await.unwrap().ledger(), sum_of(5));
         decisions.accept_exposed.push(name("bank-5"));
-        assert!(!review(&store, &decisions).await.unwrap().is_history_incomplete);
+        assert_eq!(review(&store, &decisions).await.unwrap().shortfall, None);
+        assert!(!is_history_incomplete(&store).await.unwrap());
     }
 
     #[tokio::test]
@@ -378,11 +403,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_consent_from_before_the_review_cannot_be_replayed() {
-        let forgetting = ReviewDecisions {
-            others: Vec::new(),
-            accepts_forgotten_sums: true,
-            ..compare_with(sum_of(5))
-        };
+        let forgetting =
+            ReviewDecisions { accepts_forgotten_sums: true, ..ReviewDecisions::default() };
         for decisions in [forgetting, compare_with(sum_of(5))] {
             let (_dir, store) = open_recovered().await;
             let (tenant, at_ms) = (name("default"), now_ms() - 1000);

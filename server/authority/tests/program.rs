@@ -56,7 +56,7 @@ fn it_replaces_its_keys_recovers_and_matches_the_released_log_filters() {
     for (arguments, words) in [
         ("rotate --store s", "a: new keys of epoch"),
         ("recover --store s", "a: new keys of epoch"),
-        ("review --store s --keep-parties --accept-forgotten-sums", "the review is complete"),
+        ("review --store s --keep-parties --accept-forgotten-sums", "the history may lack sums"),
     ] {
         let (status, said) = run(folder, arguments);
         assert!(status == Some(0) && said.contains(words), "{arguments}: {said}");

@@ -1,5 +1,6 @@
 //! Deployments on several hosts, with several aggregators, and from the image and the chart. `make test-rest` runs this program.
 
+mod authorities;
 mod maintenance;
 mod network;
 mod packages;

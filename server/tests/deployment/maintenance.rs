@@ -190,7 +190,7 @@ fn stores_that_finished_every_kind_of_job_survive_every_maintenance_command() {
     let job = create(&world, "sum.toml");
     finish(&mut world, WorkloadKind::Sum, &job, "sum");
 
-    // The successor has the threshold jobs from the first authority, and can take its place.
+    // The successor can take the place of the other authority, too.
     world.kill("auth-1");
     world.kill("agg");
     for store in ["agg", "bank1"] {
@@ -216,40 +216,4 @@ fn stores_that_finished_every_kind_of_job_survive_every_maintenance_command() {
         &[job.trim(), unfinished.trim()],
     );
     world.run("authority recover --store again --backup auth-1.age --identity reader.key");
-}
-
-#[test]
-fn the_threshold_jobs_of_a_lost_first_authority_need_the_consent_of_the_next() {
-    let mut world = Testbed::new(test_program());
-    let urls = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
-    let aggregator = world.aggregator("agg", &[&urls[0], &urls[1]]).serve();
-    world.kill("auth-1");
-    world.authority("auth-1").at(&urls[0]).args(["--aggregator", &aggregator]).serve();
-    world.write("job.toml", "format = 2\ntitle = 't'\nscheme = 'elgamal'\nmax_parties = 3\nquorum = 3\n[threshold]\nthreshold = 2\n[sum]\ndim = 1\nmax_abs = 9\n");
-    let job = world.run(&format!("job create job.toml --aggregator {aggregator}"));
-    let join = |name: &str, authorities: &[String]| {
-        let authorities = authorities.join(" --authority ");
-        format!(
-            "party --name {name} --store {name} --aggregator {aggregator} --authority {authorities} --data one.csv"
-        )
-    };
-    world.write("one.csv", "1\n");
-    PARTIES[..3]
-        .iter()
-        .for_each(|name| world.start(name, &format!("{} --job {}", join(name, &urls), job.trim())));
-    PARTIES[..3].iter().for_each(|name| world.ends(name));
-    world.kill("auth-1");
-    world.run_with("join --store bank1 --retire auth-1", "");
-    // A party that connects goes on to look for the job.
-    let connect = format!("{} --job ffffffffffffffffffff", join("bank1", &urls[1..]));
-    assert_says(
-        &world.fail(&connect),
-        &["auth-2 now serves threshold jobs", "--accept-forgotten-sums"],
-    );
-    world.kill("auth-2");
-    world.run("authority succeed --store auth-2");
-    world.run("authority review --store auth-2 --accept-forgotten-sums");
-    world.run("authority accounts --store auth-2 --in-full agg/operator.token");
-    world.authority("auth-2").at(&urls[1]).serve();
-    assert_says(&world.fail(&connect), &["no job id begins with"]);
 }

@@ -28,7 +28,7 @@ pub(super) struct Gate<'a> {
     pub(super) owner: &'a OwnerRules,
     pub(super) minima: &'a AcceptancePolicy,
     /// As [`StoredFacts::authorities`].
-    pub(super) authorities: (usize, &'a Name),
+    pub(super) authorities: usize,
     pub(super) store: &'a Store,
     pub(super) accountant: &'a Accountant,
 }
@@ -39,7 +39,8 @@ impl Gate<'_> {
         self.owner.to_reading()?;
         self.accountant.bind(job.hash(), self.find_terms(job).await?);
         let mut stored = self.describe_resumed();
-        stored.is_new = !self.store.has_machine(&job.hash().to_string()).await?;
+        stored.has_joined = self.store.has_machine(&job.hash().to_string()).await?;
+        stored.is_new = !stored.has_joined;
         stored.forest = Some(StoredForest::find(self.store, job).await?.map(|found| found.ledger));
         if stored.is_new {
             let start = job.workload.find_starting_model();
@@ -58,7 +59,8 @@ impl Gate<'_> {
         StoredFacts {
             party,
             minima,
-            authorities: (self.authorities.0, self.authorities.1.clone()),
+            authorities: self.authorities,
+            has_joined: false,
             is_new: false,
             has_unknown_start: false,
             beyond_limit: None,

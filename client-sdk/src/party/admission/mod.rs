@@ -55,7 +55,7 @@ impl AdmittedJob {
 impl<'a> Gate<'a> {
     fn of(party: &'a PartyCore, owner: &'a OwnerRules, trusted: &'a Trusted) -> Self {
         let (store, accountant) = (&party.store, &party.ledgers);
-        let authorities = (trusted.authorities.len(), &trusted.first);
+        let authorities = trusted.authorities.len();
         Self { party: &party.name, owner, minima: &trusted.minima, authorities, store, accountant }
     }
 }
@@ -67,6 +67,9 @@ pub(super) async fn admit(
     id: Hex32,
     stored: Option<&Manifest>,
 ) -> Result<AdmittedJob, PartyError> {
+    if !party.only_fetches(&id).await? {
+        party.meet_authorities().await?;
+    }
     if let Some(manifest) = stored {
         judge(party, manifest).await?;
         return Ok(AdmittedJob { id, manifest: Arc::new(manifest.clone()), package: None });
@@ -77,6 +80,7 @@ pub(super) async fn admit(
     package.verify()?;
     if !party.store.has_machine(&id.to_string()).await? {
         package.manifest.check_new()?;
+        party.check_memories(&package.manifest).await?;
     }
     let manifest = Arc::new(package.manifest.clone());
     Ok(AdmittedJob { id, manifest, package: Some(Arc::new(package)) })
@@ -84,7 +88,14 @@ pub(super) async fn admit(
 
 async fn judge(party: &PartyCore, manifest: &Manifest) -> Result<(), PartyError> {
     let (owner, trusted) = (party.rules_for(&manifest.hash()), party.trusted());
-    let gate = Gate::of(party, &owner, &trusted);
+    let mut gate = Gate::of(party, &owner, &trusted);
+    let mut minima;
+    if party.finished.contains(&manifest.hash().into()) {
+        minima = trusted.minima.clone();
+        // The party has accepted the job's authorities when it joined, and sends them nothing more.
+        minima.minima.accepted.clear();
+        gate = Gate { minima: &minima, authorities: 0, ..gate };
+    }
     match Box::pin(gate.judge(RULES, manifest)).await {
         // An earlier training is free if it has opened nothing, which only the authorities know.
         Err(PartyError::Refused(why))

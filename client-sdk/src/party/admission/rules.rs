@@ -27,8 +27,10 @@ pub(super) struct StoredFacts {
     pub(super) party: Name,
     /// The owner's minimums, with the keys of the party's authorities.
     pub(super) minima: AcceptancePolicy,
-    /// How many authorities the party has, and the one that serves threshold schemes.
-    pub(super) authorities: (usize, Name),
+    /// How many authorities the party has.
+    pub(super) authorities: usize,
+    /// Whether the store says that the party has joined the job. If no store was asked, the job is neither joined nor new.
+    pub(super) has_joined: bool,
     /// Whether the party has not joined the job yet.
     pub(super) is_new: bool,
     /// Whether the job continues from sealed trees that this party has not trained.
@@ -335,20 +337,20 @@ fn require_known_forest(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts
 }
 
 /// # Security
-/// A job without one of the party's authorities evades that one's budgets and differencing guard. A
-/// threshold scheme has only one, which must therefore be in every job.
+/// A job without one of the party's authorities evades that one's budgets and differencing guard. A scoring job needs neither,
+/// and O16 binds it to the authority with its model's tally.
 fn require_authorities(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
-    let (all, first) = &stored.authorities;
-    match job.authorities.as_slice() {
-        named if named.len() >= *all => Ok(()),
-        [only] if (job.is_threshold() || job.is_payments()) && only.name == *first => Ok(()),
-        [only] if job.is_threshold() || job.is_payments() => refuse(format!(
-            "the job's only authority is {}, but {first} holds this party's earlier sums; ask the aggregator's \
-             operator to use no authority whose name sorts before {first}",
-            only.name
-        )),
-        named => refuse(format!("{} authorities, at least {all} are required here", named.len())),
+    let named = job.authorities.len();
+    // Version 0.8.0 gave such jobs one authority.
+    let is_running = stored.has_joined && (job.is_threshold() || job.is_payments()) && named == 1;
+    if named >= stored.authorities || job.scores_payments() || is_running {
+        return Ok(());
     }
+    refuse(format!(
+        "{named} authorities, at least {} are required here; ask the aggregator's operator to join all of them and to run \
+         this version or a later one, and create the job again",
+        stored.authorities
+    ))
 }
 
 /// A scoring job repeats the limits of its training, so only that needs the bank's consent.

@@ -10,11 +10,13 @@ use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::pv4fad::bank::{Accounts as _, BankJob, BankTools};
 use quorate_protocols::pv4fad::messages::{JoinPart, RelayedMessage};
 use quorate_protocols::pv4fad::{JobTools, PaymentsJob};
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::round::aggregator::Outcome;
 
 use super::super::event::elapsed_ms;
 use super::super::job::JoinedJob;
 use super::super::{PartyCore, PartyError, PartyEvent};
+use super::charges::require_charges;
 use super::limits::book_accounts;
 use super::rules::load_rules;
 use super::stored_role::{Committed, PaymentsOutput, StoredRole};
@@ -110,7 +112,13 @@ pub(super) async fn run(
                 if matches!(message, RelayedMessage::JoinEnd(_)) {
                     report.warn(party);
                 }
-                answer(run, &mut role, &tools, *number, message).await?;
+                match require_charges(run, &job, &message).await? {
+                    Ok(()) => answer(run, &mut role, &tools, *number, message).await?,
+                    Err(rejection) => {
+                        report_refusal(party, &rejection);
+                        refuse(&mut role, *number, &message, &rejection).await?;
+                    }
+                }
             }
         }
         if let Some(outcome) = mail.outcome {
@@ -148,10 +156,9 @@ async fn answer(
     let has_ledger = ForestLedger::identify(&run.manifest).is_some();
     // The bank has paid for such a training when it opened the ledger.
     said.retain(|output| !(has_ledger && matches!(output, Output::Charge(_))));
-    let before = role.machine().clone();
     let accounts = match &message {
         RelayedMessage::QueryAsk(_, asked)
-            if next.count_selections() > before.count_selections() && has_ledger =>
+            if next.count_selections() > role.machine().count_selections() && has_ledger =>
         {
             asked
                 .peek()?
@@ -172,21 +179,36 @@ async fn answer(
             }
         },
         Err(BudgetError::Refused(rejection)) => {
-            let (code, detail) = (rejection.code.as_str().to_owned(), rejection.detail.clone());
-            role.party.report(&PartyEvent::Refused { code, detail });
+            report_refusal(role.party, &rejection);
             Some(rejection)
         }
         Err(BudgetError::Store(error)) => return Err(error.into()),
     };
     if let Some(rejection) = refusal {
-        let audit_event = AuditEvent::job("refused", rejection.to_string());
-        let identity = &role.party.keys.identity;
-        let answer = in_context(identity, |cx| before.refuse(cx, &message, &rejection));
-        let said: Vec<PaymentsOutput> = vec![Output::Log(audit_event), answer];
-        role.commit(before, said, Some(number), Batch::new()).await?;
+        refuse(role, number, &message, &rejection).await?;
     }
     role.party.report(&PartyEvent::Handled { message: name, ms: elapsed_ms(start) });
     Ok(())
+}
+
+fn report_refusal(party: &PartyCore, rejection: &Rejection) {
+    let code = rejection.code.as_str().to_owned();
+    party.report(&PartyEvent::Refused { code, detail: rejection.detail.clone() });
+}
+
+/// Answers a letter with a rejection, and leaves the machine as it was.
+async fn refuse(
+    role: &mut StoredRole<'_, BankJob>,
+    number: u64,
+    message: &RelayedMessage,
+    rejection: &Rejection,
+) -> Result<(), PartyError> {
+    let machine = role.machine().clone();
+    let audit_event = AuditEvent::job("refused", rejection.to_string());
+    let identity = &role.party.keys.identity;
+    let answer = in_context(identity, |cx| machine.refuse(cx, message, rejection));
+    let said: Vec<PaymentsOutput> = vec![Output::Log(audit_event), answer];
+    role.commit(machine, said, Some(number), Batch::new()).await.map(drop)
 }
 
 /// Erases lists, answers and the share of the key.

@@ -5,6 +5,7 @@
 //! number are one commit, and only then is anything sent or the letter erased at the aggregator.
 
 mod bank;
+mod charges;
 pub(crate) mod kept;
 pub(crate) mod labels;
 pub(crate) mod limits;

@@ -15,6 +15,7 @@ use quorate_protocols::wire::Name;
 use super::super::event::elapsed_ms;
 use super::super::job::JoinedJob;
 use super::super::{PartyError, PartyEvent};
+use super::charges::require_charges;
 use super::limits::book_accounts;
 use super::plan::{PlannedQuery, QueryRows, TrainingRows, VERSION};
 use super::presence::report_while;
@@ -259,6 +260,11 @@ impl<'a> NetworkRun<'a> {
         letter: Option<u64>,
         also: Batch,
     ) -> Result<(), PartyError> {
+        // The banks would refuse too, but only the network can end the job with the reason.
+        if let Err(rejection) = require_charges(self.joined, &self.job, &message).await? {
+            self.role.mailbox().close(Some(rejection.clone())).await?;
+            return Err(rejection.into());
+        }
         let stepped = self.step(move |machine, cx, world| machine.handle(cx, world, &message));
         let (next, said) = stepped.await??;
         let culprits: Vec<Name> = said.iter().flat_map(culprits).collect();

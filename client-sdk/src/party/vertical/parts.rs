@@ -7,27 +7,56 @@ use quorate_protocols::fedv::spec;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_protocols::workload::VerticalSpec;
+use quorate_runtime::internal::{KeptKind, KeptModel};
 
 use super::WEIGHTS;
 use super::trees::{PART, list_authorities};
 use crate::api::Hex32;
 use crate::party::{PartyCore, PartyError, PartyEvent};
-use crate::store::{Batch, folder};
-use crate::vertical::trees::warn_of_revealed;
+use crate::store::{Batch, Store, folder};
+use crate::vertical::trees::{TreePart, warn_of_revealed};
 
 /// What a party without labels is told before the first batch of a linear model.
 pub const LINEAR_SCORES_REVEAL: &str = "in every batch, the label holder sees the other parties' \
     summed score of each row, also with the final weights, which can reveal a dominant column. Stop the party now, unless you \
     consent; --seen-alone says so, and a later scoring job may need it";
 
+const LINEAR_PART: &str = "part/";
+
 /// Returns the key of a finished job's [`LinearPart`] among the weights. Erasing the job's rows keeps it.
 fn name_linear_part(job: &Hex32) -> String {
-    format!("part/{job}")
+    format!("{LINEAR_PART}{job}")
 }
 
 /// As [`name_linear_part`], for the label holder's [`LinearEnding`].
 pub(super) fn name_ending(job: &Hex32) -> String {
     format!("last/{job}")
+}
+
+/// Returns the vertical models of which a store keeps a part.
+pub(crate) async fn list_vertical_models(store: &Store) -> Result<Vec<KeptModel>, PartyError> {
+    let mut models = Vec::new();
+    let mut add = |job: &str, spec: &VerticalSpec, authorities| {
+        let job = job
+            .trim_start_matches(LINEAR_PART)
+            .parse()
+            .ok()
+            .filter(|_| spec.find_training().is_none());
+        models.extend(job.map(|job| KeptModel { job, kind: KeptKind::Vertical, authorities }));
+    };
+    // An unreadable part scores nothing, and must not keep the owner from retiring a lost authority.
+    for (job, record) in store.list_records(WEIGHTS, LINEAR_PART).await? {
+        if let Ok(part) = decode_own::<LinearPart>(&record) {
+            add(&job, &part.spec, part.authorities);
+        }
+    }
+    for (job, record) in store.list_records(PART, "").await? {
+        if let Ok(part) = decode_own::<TreePart>(&record) {
+            add(&job, &part.spec, part.authorities);
+        }
+    }
+    Ok(models)
 }
 
 /// Pauses a party whose scores give columns away. It only warns if its owner has consented, or if

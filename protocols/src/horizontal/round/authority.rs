@@ -17,8 +17,8 @@ use serde::{Deserialize, Serialize};
 use super::encapsulation::check_suite;
 use super::keying::{JobKey, Keying, PostWork};
 use super::messages::{
-    AbortCertificate, AbortRequest, FuncKey, KeyPosted, KeyRequest, KeyTranscript, PrepareRequest,
-    PrepareVote, request_hash, y_hash,
+    AbortCertificate, AbortRequest, FuncKey, KeyCall, KeyPosted, KeyRequest, KeyTranscript,
+    PrepareRequest, PrepareVote, request_hash, y_hash,
 };
 use super::{check_members, check_open, check_rounds, indicator, promises_agree};
 use crate::checks::{Check, holds};
@@ -104,8 +104,9 @@ pub enum AuthorityWork {
     Post(PostWork),
 }
 
-/// What a functional key is computed from. In a threshold job it is the authority's partial
-/// decryption: every reply is fetched, its proof is checked, and only then are they added up.
+/// What a functional key is computed from. In a threshold job it is the first authority's partial
+/// decryption: every reply is fetched, its proof is checked, and only then are they added up. The other
+/// authorities' keys are empty.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComputeKey {
     /// Round.
@@ -378,6 +379,7 @@ impl AuthorityJob {
         match self.rounds.values().next_back() {
             None => match &self.keying {
                 None => "Approved",
+                Some(_) if self.manifest.has_key_without(&self.me) => "Keyed",
                 Some(calling) if calling.key.is_none() => "Keying",
                 Some(_) => "Keyed",
             },
@@ -411,7 +413,7 @@ impl AuthorityJob {
                 Message::Register(manifest) if *manifest == self.manifest => {
                     Ok(vec![reply(Message::Approval(self.approval.signed().clone()))])
                 }
-                Message::KeyAsk(transcript) => next.key_ask(directory, &transcript),
+                Message::KeyAsk(transcript) => next.key_ask(cx, directory, &transcript),
                 Message::PromiseRequest(request) => next.promise(cx, directory, &request),
                 Message::KeyRequest(request) => next.release(&request),
                 Message::TombstoneRequest(request) => next.tombstone(cx, &request),
@@ -435,6 +437,7 @@ impl AuthorityJob {
     /// first set is promised under its key.
     fn key_ask(
         &mut self,
+        cx: &Context<'_>,
         directory: &dyn Directory,
         transcript: &KeyTranscript,
     ) -> Result<Vec<AuthorityOutput>, Rejection> {
@@ -481,12 +484,40 @@ impl AuthorityJob {
         let scheme = self.manifest.key_making()?;
         let me = keying.number(&self.manifest, &self.me);
         let open = keying.open_step(&self.manifest, scheme);
-        if !open.is_some_and(|(_, principal)| me.is_some_and(|me| principal.contains(&me))) {
+        let Some(me) = me.filter(|me| open.is_some_and(|(_, awaited)| awaited.contains(me))) else {
             return Err(Rejection::new(Code::OutOfOrder, "the holders have not all posted yet"));
+        };
+        if self.manifest.has_key_without(&self.me) {
+            return Ok(self.confirm_call(cx, keying, me));
         }
         keying.check(&self.manifest)?;
         self.keying = Some(AuthorityKeyCall { keying, posted: None, key: None });
         Ok(self.post_work())
+    }
+
+    /// Signs the empty post of an authority that holds no part of the key.
+    fn confirm_call(
+        &mut self,
+        cx: &Context<'_>,
+        keying: Keying,
+        from: u32,
+    ) -> Vec<AuthorityOutput> {
+        let confirmation = KeyPosted {
+            call: keying.call().hash(),
+            from: self.me.clone(),
+            seen: keying.seen(0),
+            post: KeyPost { step: 0, from, bytes: Vec::new() },
+        };
+        let confirmation = Signed::sign(confirmation, cx.identity);
+        let event = AuditEvent::job("key.confirmed", format!("call {}", keying.call().number));
+        let answer = reply(Message::KeyPost(confirmation.signed().clone()));
+        self.keying = Some(AuthorityKeyCall { keying, posted: Some(confirmation), key: None });
+        vec![Output::Log(event), answer]
+    }
+
+    /// Returns the newest key call that this authority has answered.
+    pub(crate) fn find_key_call(&self) -> Option<&KeyCall> {
+        self.keying.as_ref().map(|calling| &**calling.keying.call())
     }
 
     /// The post this authority still has to make.
@@ -562,9 +593,11 @@ impl AuthorityJob {
         let (open, label) = (checked.open, checked.label);
         let fields = open.fields;
         let key = self.job_key().map_or(Hash([0; 32]), JobKey::id);
-        // Parties alone know the keys for masks and for tags.
-        let is_of_parties = self.manifest.is_masked() || self.manifest.allows_tags();
-        if !holds(Check::Label, fields.key == key || is_of_parties) {
+        // Parties alone know the keys for masks and for tags, and of the authorities only the first knows a threshold key.
+        let is_unknown_here = self.manifest.is_masked()
+            || self.manifest.allows_tags()
+            || self.manifest.has_key_without(&self.me);
+        if !holds(Check::Label, fields.key == key || is_unknown_here) {
             return Err(Rejection::new(Code::BadKey, "the round is under another threshold key"));
         }
         // A request that was overtaken by its own abort certificate is late, not a lie.

@@ -105,7 +105,12 @@ impl Keying {
     /// As [`Keying::new`] and [`Keying::push`].
     pub fn read(manifest: &Manifest, transcript: &KeyTranscript) -> Result<Self, Rejection> {
         let mut keying = Self::new(manifest, &transcript.call)?;
-        for post in &transcript.posts {
+        // The confirmations come before all steps, but their numbers sort them behind the first one.
+        let (confirmations, steps): (Vec<_>, Vec<_>) = transcript
+            .posts
+            .iter()
+            .partition(|post| post.peek().is_ok_and(|posted| is_confirmation(manifest, &posted)));
+        for post in confirmations.into_iter().chain(steps) {
             keying.push(manifest, post)?;
         }
         Ok(keying)
@@ -228,17 +233,24 @@ impl Keying {
         self.posts.binary_search_by_key(&(step, from), |p| (p.post.step, p.post.from))
     }
 
-    /// The same, with every authority that has to agree to the parties of a masked job.
+    /// The same, after the authorities that have yet to confirm the call.
     #[must_use]
     pub fn open_step(
         &self,
         manifest: &Manifest,
         scheme: &(impl KeyMaking + ?Sized),
     ) -> Option<(u16, Vec<u32>)> {
-        let silent = |(number, _): &(u32, _)| self.post(0, *number).is_err();
-        let silent = authorities(manifest).filter(|_| manifest.is_masked()).filter(silent);
-        let silent: Vec<u32> = silent.map(|(number, _)| number).collect();
+        let silent = self.list_unconfirmed(manifest);
         if silent.is_empty() { self.waits_for(scheme) } else { Some((0, silent)) }
+    }
+
+    /// Returns the authorities that hold no part of the key, and have not confirmed its participants yet (K6).
+    pub(crate) fn list_unconfirmed(&self, manifest: &Manifest) -> Vec<u32> {
+        authorities(manifest)
+            .filter(|(_, key)| manifest.is_masked() || manifest.has_key_without(&key.name))
+            .map(|(number, _)| number)
+            .filter(|number| self.post(0, *number).is_err())
+            .collect()
     }
 
     /// Names of the participants that the next step waits for.
@@ -322,8 +334,10 @@ impl Keying {
         Ok(true)
     }
 
-    fn scheme_posts(&self) -> Vec<KeyPost> {
-        self.posts.iter().map(|post| post.post.clone()).collect()
+    /// Returns the posts without the confirmations, which a threshold scheme does not know.
+    fn scheme_posts(&self, manifest: &Manifest) -> Vec<KeyPost> {
+        let posts = self.posts.iter().filter(|posted| !is_confirmation(manifest, posted));
+        posts.map(|posted| posted.post.clone()).collect()
     }
 
     /// Runs `with` on the setup of this call.
@@ -339,7 +353,7 @@ impl Keying {
             holders: &holders,
             threshold: manifest.openers_of_key(holders.len()),
         };
-        with(&setup, &self.scheme_posts())
+        with(&setup, &self.scheme_posts(manifest))
     }
 
     /// Checks what the posts say (K5).
@@ -384,6 +398,11 @@ impl Keying {
         let id = hash_parts("quorate/job-key/1", &[&self.seen(u16::MAX).0, &public]);
         Ok(JobKey { keying: self, id, public })
     }
+}
+
+/// Returns whether a post is that of an authority without a part of the threshold key.
+fn is_confirmation(manifest: &Manifest, posted: &KeyPosted) -> bool {
+    manifest.authority(&posted.from).is_some() && manifest.has_key_without(&posted.from)
 }
 
 /// The authorities with their numbers as participants of a key: the first is [`AUTHORITY`], others count down from the end.

@@ -187,6 +187,9 @@ impl Manifest {
     /// As [`Manifest::key_bytes`].
     #[doc(hidden)]
     pub fn key_bytes_of(&self, authority: &Name, round: u32, len: u64) -> Result<u64, Rejection> {
+        if self.has_key_without(authority) {
+            return Ok(0);
+        }
         match self.keeps_pads(authority) {
             true if self.is_checked() => Ok(8 * CHECK_SLOTS),
             true => Ok(8 * (HEAD + SealedRound::of(self, round, len)?.open) as u64),

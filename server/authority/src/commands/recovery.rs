@@ -1,5 +1,6 @@
 //! `quorate authority recover | succeed | review | accounts | rotate`: restores, successions and new keys for an authority that is stopped.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
@@ -11,7 +12,9 @@ use quorate_runtime::accountant::Books;
 use quorate_runtime::api::AuthorityInfo;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::joining::{Inheritance, InheritanceAnswer, KnownJobs};
-use quorate_runtime::internal::{Standby, StoreOwner, find_orphaned_token, has_terms};
+use quorate_runtime::internal::{
+    KeptModel, LossReport, Standby, StoreOwner, find_orphaned_token, has_terms,
+};
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
 use quorate_runtime::transport::CallError;
@@ -20,9 +23,11 @@ use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use super::DatabaseArgs;
 use crate::encrypted;
+use crate::losses::LossSource;
 use crate::recovery::{
     AggregatorCharges, Renewed, become_successor, check_free_folder, find_uncharged,
     identify_backup, most_charged, open_accounts, recover, replace_tls_root, rotate,
@@ -68,6 +73,7 @@ pub(super) enum Recovery {
     ///
     /// Parties that had jobs with the retired authority require this step. The command takes over the spent privacy budgets and
     /// the history of sums. Parties reject a successor that lacks one of their jobs, so repeat the command in that case.
+    /// It first names the kept models that the retirement would end.
     /// Without --as-at, both stay closed until you run `quorate authority review` and `quorate authority accounts --in-full`.
     Succeed {
         #[command(flatten)]
@@ -98,8 +104,9 @@ pub(super) enum Recovery {
         /// Confirmation that the keys of all parties without --remove are still valid.
         #[arg(long, conflicts_with = "as_at")]
         keep_parties: bool,
-        /// Acceptance of the risk that a new sum, subtracted from a sum since the backup, reveals a party's figures.
-        #[arg(long, conflicts_with = "as_at")]
+        /// Acceptance of the risk that a new sum, subtracted from a sum since the backup, reveals a party's figures. With
+        /// --as-at, it covers only the sums that those authorities lack.
+        #[arg(long)]
         accept_forgotten_sums: bool,
         /// Party that the sums of the other authority may leave without an anonymity group, because its owner agreed to be seen alone.
         /// Later sums can reveal its figures. Can be repeated.
@@ -129,9 +136,9 @@ pub(super) enum Recovery {
         /// observer), or its address where it needs none. May be given several times.
         #[arg(long = "as-at", value_name = "TOKEN|URL", required_unless_present = "in_full")]
         as_at: Vec<String>,
-        /// Token or address of the aggregator, if there is no other authority. All rounds are charged for every job that
-        /// may have been running, and for every job of the aggregator that these accounts lack.
-        #[arg(long, value_name = "TOKEN|URL", conflicts_with = "as_at")]
+        /// Token or address of the aggregator, if no other authority knows all jobs. All rounds are charged for every job that
+        /// may have been running, and for every job of the aggregator that these accounts lack, unless --as-at knows it.
+        #[arg(long, value_name = "TOKEN|URL")]
         in_full: Option<String>,
         /// Acceptance of the risk that the aggregator does not know the cost of every job, so that parties spend more epsilon
         /// than their budgets allow.
@@ -216,25 +223,7 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
         }
         Recovery::Succeed { of, as_at, accept_exposed } => {
             let store = of.known(of.store_args.options_as_stored(&of.store).await?, false).await?;
-            let inheritance = fetch_inheritance(&as_at).await?;
-            let decisions =
-                ReviewDecisions { inheritance, accept_exposed, ..fetch_histories(&as_at).await? };
-            let accounts = fetch_accounts(&store, &as_at).await?;
-            become_successor(&store).await?;
-            if as_at.is_empty() {
-                say!(
-                    "the budgets and the history of sums are closed; repeat this command with --as-at, or if no other \
-                     authority is left, run `quorate authority accounts --in-full` and `quorate authority review`"
-                );
-            } else {
-                let closed = "the budgets and the history of sums stay closed";
-                review(&store, &decisions).await.context(closed)?;
-                open_accounts(&store, &accounts, &Books::default()).await?;
-                say!(
-                    "this authority now knows the budgets and sums that --as-at knows; each party checks that its own jobs are \
-                     among them, and must repeat `quorate party agree`"
-                );
-            }
+            succeed(&store, &as_at, accept_exposed).await?;
             store.close().await;
         }
         Recovery::Review {
@@ -311,24 +300,79 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns which jobs the authorities at these `places` know. Parties that retired an authority with version 0.7.0 go by the time.
-async fn fetch_inheritance(places: &[String]) -> anyhow::Result<(Inheritance, KnownJobs)> {
-    let (mut times, mut jobs) = (Inheritance::default(), KnownJobs::default());
+async fn succeed(
+    store: &Store,
+    sources: &[String],
+    accept_exposed: Vec<Name>,
+) -> anyhow::Result<()> {
+    let inheritance = fetch_inheritance(sources).await?;
+    let decisions =
+        ReviewDecisions { inheritance, accept_exposed, ..fetch_histories(sources).await? };
+    let accounts = fetch_accounts(store, sources).await?;
+    warn_of_kept_models(sources).await?;
+    become_successor(store).await?;
+    if sources.is_empty() {
+        say!(
+            "the budgets and the history of sums are closed; repeat this command with --as-at, or if no other \
+             authority is left, run `quorate authority accounts --in-full` and `quorate authority review`"
+        );
+        return Ok(());
+    }
+    let closed = "the budgets and the history of sums stay closed";
+    let outcome = review(store, &decisions).await.context(closed)?;
+    open_accounts(store, &accounts, &Books::default()).await?;
+    say!(
+        "this authority now knows the budgets and sums that --as-at knows; each party checks that its own jobs are \
+         among them, and must repeat `quorate party agree`"
+    );
+    outcome.shortfall.into_iter().for_each(print_shortfall);
+    Ok(())
+}
+
+/// Returns an authority's answer, or `None` if its version lacks the route.
+async fn fetch_if_offered<T: DeserializeOwned>(
+    source: &Service,
+    route: &str,
+) -> anyhow::Result<Option<T>> {
+    match source.packed(route).await {
+        Err(CallError::Refused { status: 404, .. }) => Ok(None),
+        answer => Ok(Some(answer?)),
+    }
+}
+
+/// Names the models that the retirement of an authority would end, while the operators can still postpone it.
+async fn warn_of_kept_models(places: &[String]) -> anyhow::Result<()> {
+    let mut models = BTreeSet::new();
+    for place in places {
+        let listed: Option<Vec<KeptModel>> =
+            fetch_if_offered(&at(place)?, "/v1/authority/models").await?;
+        models.extend(listed.unwrap_or_default());
+    }
+    for model in &models {
+        eprintln!("warning: {}", model.warn());
+    }
+    if models.is_empty() {
+        say!(
+            "a kept model needs its training's authorities; `quorate join --retire` names any that it ends"
+        );
+    }
+    Ok(())
+}
+
+/// Returns up to when the authorities at these `places` know whose jobs. Parties that retired an authority with version 0.7.0 go by that.
+async fn fetch_inheritance(places: &[String]) -> anyhow::Result<Inheritance> {
+    let mut times = Inheritance::default();
     for place in places {
         let source = at(place)?;
         let InheritanceAnswer { name, inheritance, .. } = source.json("/v1/authority").await?;
+        ensure!(
+            fetch_if_offered::<KnownJobs>(&source, "/v1/authority/jobs").await?.is_some(),
+            "authority {name} cannot list its jobs; ask its operator to upgrade it"
+        );
         times.merge(&inheritance.unwrap_or_default());
-        match source.packed("/v1/authority/jobs").await {
-            Err(CallError::Refused { status: 404, .. }) => {
-                anyhow::bail!(
-                    "authority {name} cannot list its jobs; ask its operator to upgrade it"
-                )
-            }
-            known => jobs.merge(&known?),
-        }
         times.sources.insert(name, now_ms());
     }
-    Ok((times, jobs))
+    Ok(times)
 }
 
 /// Returns a review that only compares with the authorities at these `places`.
@@ -336,8 +380,15 @@ async fn fetch_histories(places: &[String]) -> anyhow::Result<ReviewDecisions> {
     let mut decisions = ReviewDecisions::default();
     for place in places {
         let other = at(place)?;
+        // The jobs come first, so that they name no round which the history lacks.
+        let jobs = fetch_if_offered(&other, "/v1/authority/jobs").await?;
+        decisions.jobs.merge(&jobs.unwrap_or_default());
         decisions.others.push(other.packed("/v1/history").await?);
         decisions.listed.append(&mut other.json("/v1/parties").await?);
+        let AuthorityInfo { name, .. } = other.json("/v1/authority").await?;
+        let report: Option<LossReport> = fetch_if_offered(&other, "/v1/authority/losses").await?;
+        let report = report.unwrap_or_default().to_clock(now_ms());
+        decisions.losses.push(LossSource { name, report });
     }
     Ok(decisions)
 }
@@ -401,14 +452,25 @@ fn print_review(outcome: &ReviewOutcome) {
              party that was removed or has other keys (`quorate key show` at the party)"
         );
     }
-    if outcome.is_history_incomplete {
-        say!(
-            "jobs over tables are rejected, because a new sum minus a forgotten sum can reveal a party's figures; add --as-at \
-             with another authority, or accept this risk with --accept-forgotten-sums"
-        );
-    } else if outcome.unconfirmed.is_empty() {
-        say!("the review is complete");
+    match outcome.shortfall {
+        Some(shortfall) => print_shortfall(shortfall),
+        None if !outcome.unconfirmed.is_empty() => {}
+        None if outcome.may_lack_sums => say!(
+            "nothing is left to decide, but the history may lack sums whose loss an operator has accepted; first rerun the \
+             latest job over tables, with the same parties"
+        ),
+        None => say!("the review is complete"),
     }
+}
+
+fn print_shortfall(shortfall: &str) {
+    say!(
+        "jobs over tables are rejected, because a new sum minus a forgotten sum can reveal a party's figures: {shortfall}"
+    );
+    say!(
+        "run `quorate authority review` with --as-at at an authority that knows these sums, or accept this risk with \
+         --accept-forgotten-sums and give `quorate authority accounts` the flag --in-full"
+    );
 }
 
 /// Fails because of a `gap` in the aggregator's charges, unless the operator has accepted it.

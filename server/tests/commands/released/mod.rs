@@ -17,6 +17,7 @@
 //! `format-6-kept-forest` has all stores after a payments training and one scoring job.
 //! `format-6-aligning` has a vertical job whose partners have answered the label holder's queries.
 //! `format-6-0.8.0` has a bank with dated budgets, a successor with its jobs, and two model files with their scores.
+//! `format-6-0.9.0` has a forest that a bank has retired, a second authority that has charged it and accepted a loss, and a bank in a job.
 //! `format-6-succeeded` has a successor, and a bank that has retired one authority and followed the move of another.
 //! The modules `history` and `external` have the records that such a fleet does not write.
 
@@ -31,7 +32,8 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use fleet::{FleetJob, ReleasedFleet};
 use quorate_client::internal::read_stored_part;
-use quorate_tests::testbed::{Testbed, fetch, reserve_ports, wait_until};
+use quorate_runtime::store::folder::records;
+use quorate_tests::testbed::{Testbed, fetch, reserve_ports, text, wait_until};
 use serde_json::Value;
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
@@ -130,6 +132,27 @@ fn the_records_and_model_files_of_0_8_0_open() -> Result<()> {
     ] {
         let stored = std::fs::read_to_string(folder.path(&format!("{model}.csv")))?;
         assert_eq!(folder.run(&format!("predict {model}.json {tables}")), stored);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_accepted_loss_a_charge_and_a_banks_notice_last() -> Result<()> {
+    let mut folder = Testbed::new(crate::test_program());
+    tar(&["-xzf", &fixture("6-0.9.0")], folder.folder())?;
+    let training = std::fs::read_to_string(folder.path("training"))?;
+    assert!(folder.run("authority review --store auth-2").contains("may lack sums"));
+    let notices = records(&folder.path("auth-1"), "retiring-bank").await?;
+    assert_eq!(notices, [(training[..24].to_owned(), b"bank3".to_vec())]);
+    // Only its charge tells the second authority of the forest.
+    folder.serve("auth-2", "authority --name auth-2 --store auth-2 --listen 127.0.0.1:0");
+    folder.write("source.token", &folder.run("token create heir --role observer --store auth-2"));
+    folder.authority("auth-3").serve();
+    folder.kill("auth-3");
+    let succeeded = folder.attempt("authority succeed --store auth-3 --as-at source.token");
+    let retired = folder.attempt("join --store bank1 --retire auth-1");
+    for said in [text(&succeeded.stderr), text(&retired.stderr)] {
+        assert!(said.contains(&format!("payments model of job {training:.12}")), "{said}");
     }
     Ok(())
 }

@@ -160,7 +160,9 @@ impl Simulation {
             }
             (Actor::Authority(a), HeavyWork::Key(work, request)) => {
                 self.audit.key(a, &work, self.lab.manifest.floor());
-                let bytes = if self.lab.manifest.is_threshold() {
+                let bytes = if self.lab.manifest.has_key_without(&self.lab.authorities[a].name) {
+                    Vec::new()
+                } else if self.lab.manifest.is_threshold() {
                     // The replies come from the aggregator, which asks again if it was away.
                     let Some(replies) = self.replies(&work.members) else { return };
                     self.authority_partial(a, &work, &replies)

@@ -731,9 +731,12 @@ fn manifest(
     };
     let small = size.kind == SumKind::Sum && seed.is_multiple_of(2);
     let keys_of = |keys: &AuthorityKeys| AuthorityKey::of(&keys.name, 1, &keys.identity);
-    let authorities = authorities.iter().map(keys_of).collect();
+    let authorities = Vec::from_iter(authorities.iter().map(keys_of));
     let protocol = match size.scheme {
         scheme if is_masked(scheme) => quorate_protocols::masking::PROTOCOL_ID,
+        _ if threshold && authorities.len() > 1 => {
+            quorate_protocols::threshold::SEVERAL_AUTHORITIES_ID
+        }
         _ if threshold => quorate_protocols::threshold::PROTOCOL_ID,
         _ => quorate_protocols::hybrid_alpha::PROTOCOL_ID,
     };

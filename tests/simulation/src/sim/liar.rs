@@ -8,14 +8,14 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use rand_chacha::ChaCha20Rng;
 
-use super::lab::{Lab, PartyKeys, bulk, draw};
+use super::lab::{AuthorityKeys, Lab, PartyKeys, bulk, draw};
 use super::world::{Actor, Simulation};
 use quorate_protocols::job::{RosterEntry, roster_root};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::messages::{
     AbortCertificate, Freeze, FuncKey, KeyCall, KeyPosted, KeyRequest, KeyTranscript, Partial,
     PrepareRequest, PrepareVote, ResultRecord, RoundFields, RoundOpen, ShareAsk, ShareRefused,
-    y_hash,
+    request_hash, y_hash,
 };
 use quorate_protocols::round::party::{self, PartyJob};
 use quorate_protocols::wire::message::Message;
@@ -950,24 +950,37 @@ impl Simulation {
         let ask = |freeze: Signed<Freeze>, promises| {
             Some(ShareAsk { freeze, promises, asked: Vec::new() })
         };
-        // The authority's own promise for this set, as someone with its keys would make it.
+        // What the authorities sign for this set, as someone with their keys would make it.
         let promise = |set: &Signed<Freeze>| {
             let Freeze { open, members, .. } = set.peek().unwrap();
             let open = open.peek().unwrap();
             let names: Vec<_> = members.iter().map(|one| one.peek().unwrap().party).collect();
             let y: Vec<u8> =
                 open.roster.iter().map(|entry| u8::from(names.contains(&entry.party))).collect();
-            let authority = &lab.authorities[0];
-            let promise = PrepareVote {
-                authority: authority.name.clone(),
-                manifest: open.fields.manifest,
-                round: open.fields.round,
-                attempt: open.fields.attempt,
-                label: open.fields.label(&lab.manifest),
-                freeze: set.hash(),
-                y: y_hash(&y),
+            let label = open.fields.label(&lab.manifest);
+            let sign = |authority: &AuthorityKeys| {
+                if lab.authorities.len() > 1 {
+                    let request = request_hash(&label, &set.hash(), &y_hash(&y));
+                    let release = FuncKey {
+                        authority: authority.name.clone(),
+                        label,
+                        request,
+                        key: bulk(&[]),
+                    };
+                    return Signed::sign(release, &authority.identity).signed().retyped();
+                }
+                let promise = PrepareVote {
+                    authority: authority.name.clone(),
+                    manifest: open.fields.manifest,
+                    round: open.fields.round,
+                    attempt: open.fields.attempt,
+                    label,
+                    freeze: set.hash(),
+                    y: y_hash(&y),
+                };
+                Signed::sign(promise, &authority.identity).signed().clone()
             };
-            Signed::sign(promise, &authority.identity).signed().clone()
+            Vec::from_iter(lab.authorities.iter().map(sign))
         };
         let enough = headers.len() >= floor;
         let less = headers.get(1..).unwrap_or_default();
@@ -981,13 +994,13 @@ impl Simulation {
             "ask for a second set" if bound && less.len() >= floor => {
                 let second = freeze(&lab.aggregator, opened(&|_| {}), less);
                 let promise = promise(&second);
-                ask(second, vec![promise])
+                ask(second, promise)
             }
             "ask below the floor" => {
                 let few = headers.get(..floor - 1)?;
                 let few = freeze(&lab.aggregator, opened(&|_| {}), few);
                 let promise = promise(&few);
-                ask(few, vec![promise])
+                ask(few, promise)
             }
             "ask without promises" if enough && !bound => {
                 ask(freeze(&lab.aggregator, opened(&|_| {}), headers), Vec::new())
@@ -995,7 +1008,7 @@ impl Simulation {
             "ask for a changed list" if less.len() >= floor => {
                 let whole = freeze(&lab.aggregator, opened(&|_| {}), headers);
                 let promise = promise(&whole);
-                ask(freeze(&lab.aggregator, opened(&|_| {}), less), vec![promise])
+                ask(freeze(&lab.aggregator, opened(&|_| {}), less), promise)
             }
             "ask under another key" if enough => {
                 let other = opened(&|fields| fields.key.0[0] ^= 1);
@@ -1008,7 +1021,7 @@ impl Simulation {
             "ask for a set frozen by another key" if enough => {
                 let set = freeze(&stranger, opened(&|_| {}), headers);
                 let promise = promise(&set);
-                ask(set, vec![promise])
+                ask(set, promise)
             }
             _ => None,
         }

@@ -24,6 +24,7 @@ mod party_driver;
 mod rollback;
 pub mod scenario;
 pub mod sealed;
+pub mod several_authorities;
 pub mod stage;
 pub mod totals;
 pub mod world;

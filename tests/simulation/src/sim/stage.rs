@@ -60,8 +60,8 @@ pub struct HonestSide {
     pub now_ms: u64,
     /// The job's threshold key, where it has one.
     pub key: Option<JobKey>,
-    /// What authorities released, as masked jobs show it.
-    releases: Vec<Signed<PrepareVote>>,
+    /// What authorities released, as the aggregator shows it to holders.
+    pub(super) releases: Vec<Signed<PrepareVote>>,
     /// How often a party was asked for its values of a round.
     pub trainings: usize,
     /// Ledgers of the authorities, all for one data set.
@@ -183,6 +183,10 @@ impl HonestSide {
         let call = self.call(number, holders);
         let mut keying = Keying::new(&self.lab.manifest, &call)?;
         let scheme = self.lab.manifest.key_making()?;
+        for a in 1..self.authorities.len() {
+            let confirmation = self.ask_key_of(a, &keying.transcript())?;
+            keying.push(&self.lab.manifest, &confirmation)?;
+        }
         while let Some((_, waits)) = keying.waits_for(scheme).filter(|(step, _)| *step < end) {
             for number in waits {
                 let transcript = keying.transcript();
@@ -241,14 +245,22 @@ impl HonestSide {
     /// # Errors
     /// Its rejection.
     pub fn ask_key(&mut self, transcript: &KeyTranscript) -> Result<Signed<KeyPosted>, Rejection> {
+        self.ask_key_of(0, transcript)
+    }
+
+    fn ask_key_of(
+        &mut self,
+        a: usize,
+        transcript: &KeyTranscript,
+    ) -> Result<Signed<KeyPosted>, Rejection> {
         let message = Box::new(Message::KeyAsk(Box::new(transcript.clone())));
-        let mut outputs = self.authority_handles(0, authority::AuthorityEvent::Message(message))?;
+        let mut outputs = self.authority_handles(a, authority::AuthorityEvent::Message(message))?;
         loop {
             match outputs.pop() {
                 Some(Output::Work(AuthorityWork::Post(work))) => {
                     let (call, bytes) = self.post(None, &work);
                     let event = authority::AuthorityEvent::Posted { call, step: work.step, bytes };
-                    outputs = self.authority_handles(0, event)?;
+                    outputs = self.authority_handles(a, event)?;
                 }
                 Some(Output::Send { message: Message::KeyPost(post), .. }) => return Ok(post),
                 other => panic!("an authority that was asked for its post does {other:?}"),
@@ -636,6 +648,7 @@ impl HonestSide {
                         let replies = self.fetch(&work);
                         self.lab.partial(key, me, self.secret(AUTHORITY), &work, &replies)?
                     }
+                    None if self.lab.manifest.is_threshold() => Vec::new(),
                     None => self.lab.functional_key(a, &work),
                 };
                 let event = authority::AuthorityEvent::KeyReady { label, key: bulk(&bytes) };

@@ -351,7 +351,8 @@ impl Simulation {
         if let Some(scheme) = keyed {
             let holders = draw(&mut rng, colluders + 1, parties - 1);
             let threshold = draw(&mut rng, colluders + 1, holders);
-            (size.authorities, size.scheme, size.kind) = (1, scheme, SumKind::Sum);
+            size.authorities = size.authorities.div_ceil(2);
+            (size.scheme, size.kind) = (scheme, SumKind::Sum);
             size.threshold =
                 Some(ThresholdSpec { holders: number(holders), threshold: number(threshold) });
         }

@@ -8,7 +8,9 @@ use std::panic::catch_unwind;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorate_protocols::checks::{Check, LaterCheck, disable};
-use quorate_simulation::sim::{bound, masked, scenario, sealed, sweep, totals};
+use quorate_simulation::sim::{
+    bound, masked, scenario, sealed, several_authorities, sweep, totals,
+};
 
 use model::{Bound, Invariant, search};
 
@@ -91,11 +93,12 @@ fn no_check_can_be_removed_unnoticed() {
         assert_eq!(attack(), Ok(()), "{check:?}: the check did not come back");
     }
     assert!(survivors.is_empty(), "nothing notices the loss of {survivors:?}");
-    let [simulated @ .., LaterCheck::AcknowledgedCommit] = LaterCheck::ALL else {
-        panic!("only the tests of standbys find a mutant outside this simulation")
-    };
-    assert_eq!(sealed::LATER_CHECKS.map(|(check, _)| check), simulated);
-    for (check, attack) in sealed::LATER_CHECKS {
+    let later = Vec::from_iter(sealed::LATER_CHECKS.into_iter().chain(several_authorities::CHECKS));
+    let mut simulated = LaterCheck::ALL.to_vec();
+    // The tests of standbys find this mutant.
+    simulated.retain(|check| *check != LaterCheck::AcknowledgedCommit);
+    assert_eq!(Vec::from_iter(later.iter().map(|(check, _)| *check)), simulated);
+    for (check, attack) in later {
         assert_eq!(attack(), Ok(()), "{check:?}: the attack succeeds with all checks on");
         check.disable();
         let seen = attack();

@@ -178,7 +178,7 @@ async fn offer_jobs(rules: &[Rule], mutant: Mutant) -> Result<(BTreeSet<String>,
                 party: &party,
                 owner: &owner,
                 minima,
-                authorities: (1, &party),
+                authorities: 1,
                 store: &store,
                 accountant,
             };

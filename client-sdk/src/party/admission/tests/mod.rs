@@ -32,8 +32,7 @@ const SUM: &str = "privacy = { data_set = 'd', epsilon = 1.0, clip = 0.001 }
 fn read_job(text: &str) -> Result<Manifest, Rejection> {
     let keys = |byte| Identity::from_bytes(&[byte; 64]);
     let authority = |(own, byte)| AuthorityKey::of(&name(own), 0, &keys(byte));
-    let count = if text.contains("[threshold]") { 1 } else { 2 };
-    let authorities = [("a", 1), ("b", 2)].into_iter().take(count).map(authority).collect();
+    let authorities = [("a", 1), ("b", 2)].into_iter().map(authority).collect();
     let file = JobFile::read(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
     file.into_manifest(name("t"), keys(3).verify_key(), authorities, [0; 16])
 }
@@ -75,7 +74,8 @@ fn describe_new(owner: &OwnerRules) -> StoredFacts {
     StoredFacts {
         party,
         minima,
-        authorities: (1, name("first")),
+        authorities: 1,
+        has_joined: false,
         is_new: true,
         has_unknown_start: false,
         beyond_limit: None,
@@ -140,7 +140,7 @@ fn each_rule_is_alone_in_rejecting_some_job() {
     assert!(RULES.iter().map(|rule| rule.name).eq(cases.iter().map(|case| case.0)));
     for (rule, owner, job) in cases {
         let stored = StoredFacts {
-            authorities: (if rule == "O17" { 3 } else { 1 }, name("first")),
+            authorities: if rule == "O17" { 3 } else { 1 },
             has_unknown_start: rule == "O11",
             forest: (rule == "O16").then_some(None),
             beyond_limit: (rule == "O13").then(|| Rejection::new(Code::BudgetSpent, "")),
@@ -153,15 +153,19 @@ fn each_rule_is_alone_in_rejecting_some_job() {
 }
 
 #[test]
-fn a_threshold_job_may_have_one_authority_but_only_the_first() {
-    let job = read_job(&read_example("threshold.toml")).unwrap();
-    let (owner, only) = (OwnerRules::default(), job.authorities[0].name.clone());
-    let judge = |job: &Manifest, first: &quorate_protocols::wire::Name| {
-        let stored = StoredFacts { authorities: (2, first.clone()), ..describe_new(&owner) };
+fn only_a_running_threshold_or_payments_job_may_have_one_of_two_authorities() {
+    let owner = OwnerRules::default();
+    let is_accepted = |job: &Manifest, has_joined: bool, is_new: bool| {
+        let stored = StoredFacts { authorities: 2, has_joined, is_new, ..describe_new(&owner) };
         apply(&keep_rules(|name| name == "O17"), &owner, job, &stored).is_ok()
     };
-    assert!(job.authorities.len() == 1 && judge(&job, &only) && !judge(&job, &name("older")));
-    assert!(!judge(&Manifest { authorities: job.authorities, ..make_job(SUM) }, &only));
+    for file in ["threshold.toml", "payments.toml", "sum.toml"] {
+        let mut job = read_job(&read_example(file)).unwrap();
+        assert!(is_accepted(&job, false, true), "{file}");
+        job.authorities.truncate(1);
+        assert!(!is_accepted(&job, false, true) && !is_accepted(&job, false, false), "{file}");
+        assert_eq!(is_accepted(&job, true, false), file != "sum.toml", "{file}");
+    }
 }
 
 #[test]

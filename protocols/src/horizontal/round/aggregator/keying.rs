@@ -125,6 +125,9 @@ impl AggregatorJob {
         let scheme = self.charter.manifest.key_making()?;
         let open = |keying: &Keying| keying.open_step(&self.charter.manifest, scheme);
         let before = open(&phase.keying).map(|(step, _)| step);
+        let is_confirmed =
+            |keying: &Keying| keying.list_unconfirmed(&self.charter.manifest).is_empty();
+        let was_confirmed = is_confirmed(&phase.keying);
         if !phase.keying.push(&self.charter.manifest, post)? {
             return Ok(Vec::new());
         }
@@ -134,7 +137,8 @@ impl AggregatorJob {
             "key.posted",
             format!("{} step {}", said.from, said.post.step),
         ))];
-        if after == before {
+        // The confirmations share the number of the first step, whose time starts only after them.
+        if after == before && is_confirmed(&phase.keying) == was_confirmed {
             return Ok(outputs);
         }
         phase.until_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);

@@ -96,8 +96,8 @@ impl AggregatorJob {
                 .blaming(Culprit::Authority(key.authority.clone())));
         }
         bound.keys.insert(key.authority.clone(), key);
-        if self.charter.manifest.is_masked() {
-            // Members are asked from now on.
+        if self.charter.manifest.needs_releases() {
+            // Holders are asked from now on.
             bound.shares.wait(cx, &self.charter.manifest.deadlines);
         }
         Ok(self.try_opening())

@@ -49,11 +49,13 @@ impl AggregatorJob {
                 let attempt = &bound.frozen.attempt;
                 let ciphertexts =
                     attempt.headers.iter().map(|(name, h)| (name.clone(), h.ciphertext)).collect();
+                let manifest = &self.charter.manifest;
+                let keys = bound.keys.iter().filter(|(name, _)| !manifest.has_key_without(name));
                 vec![Output::Work(OpenSum {
                     round: attempt.open.fields.round,
                     label: attempt.label,
                     ciphertexts,
-                    keys: bound.keys.iter().map(|(name, key)| (name.clone(), key.key)).collect(),
+                    keys: keys.map(|(name, key)| (name.clone(), key.key)).collect(),
                     partials: self.chosen_partials(bound),
                     earlier: None,
                 })]

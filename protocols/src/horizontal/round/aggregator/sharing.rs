@@ -43,7 +43,7 @@ impl AggregatorJob {
             }
             _ => return None,
         };
-        let promises = if self.charter.manifest.is_masked() {
+        let promises = if self.charter.manifest.needs_releases() {
             proofs(bound.keys.values(), self.masking.agreed.values())
         } else {
             bound.frozen.promises.values().map(|promise| promise.signed().clone()).collect()
@@ -55,10 +55,10 @@ impl AggregatorJob {
         })
     }
 
-    /// Members of a masked job answer only once every authority has released the sum.
+    /// Returns whether the holders would answer now (H4).
     fn asks_holders(&self, bound: &PreparedAttempt) -> bool {
         let manifest = &self.charter.manifest;
-        !manifest.is_masked() || bound.keys.len() == manifest.authorities.len()
+        !manifest.needs_releases() || bound.keys.len() == manifest.authorities.len()
     }
 
     /// Whether this holder's answer to the share ask of `label` is still wanted.

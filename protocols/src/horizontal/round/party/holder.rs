@@ -6,7 +6,7 @@ use quorate_crypto::threshold::KeyPost;
 use serde::{Deserialize, Serialize};
 
 use super::{PartyJob, PartyOutput, PartyPhase, PartyWork};
-use crate::checks::{Check, holds};
+use crate::checks::{Check, LaterCheck, holds};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer};
 use crate::masking::is_released;
 use crate::rejection::{Code, Culprit, Rejection};
@@ -271,14 +271,18 @@ impl PartyJob {
         let (authorities, agreed) = ask.promises.split_at(authorities);
         // In a masked job members promise a set first, and are then asked again.
         let promises_only = self.manifest.is_masked() && ask.promises.is_empty();
-        let agree = match self.manifest.is_masked() {
-            true => promises_only || is_released(&self.manifest, authorities, set),
+        let agree = match self.manifest.needs_releases() {
+            // An abort refunds a vote, and leaves no sum in that authority's history. It cannot undo a release.
+            true => {
+                promises_only
+                    || LaterCheck::AllReleases.holds(is_released(&self.manifest, authorities, set))
+            }
             false => promises_agree(&self.manifest, authorities, set),
         };
         if !holds(Check::AllPromises, agree) {
             return Err(Rejection::new(
                 Code::BadPromises,
-                "a share needs the authority's prepare vote for the frozen set",
+                "a share needs every authority's signature for the frozen set",
             ));
         }
         // H5: one set per round.

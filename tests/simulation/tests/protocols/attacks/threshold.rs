@@ -303,3 +303,8 @@ fn a_holder_that_breaks_the_key_is_named_and_the_key_is_made_without_it() {
         refused(stage.share(0, &ask), Code::BadKey, &[]);
     }
 }
+
+#[test]
+fn an_aggregator_that_aborts_after_the_votes_decrypts_nothing() {
+    assert_eq!(quorate_simulation::sim::several_authorities::abort_after_the_votes(), Ok(()));
+}
