@@ -27,6 +27,8 @@ TIERS = ("first", "second", "weekly")
 
 #: The libraries, programs and build scripts that `make test` may compile. Say in the commit why you raise it.
 MAX_UNITS = 445
+#: The slowest libraries that have no feature of the second tier, which must therefore reuse them.
+SHARED_LIBRARIES = ("quorate_crypto", "quorate_protocols", "quorate_kernels")
 
 #: The build of `make demo`, `make test` and `cargo quick`.
 QUICK = ["--no-default-features"]
@@ -172,6 +174,13 @@ def check(demo_flags: list[str]) -> list[str]:
     first = list_files("counting the units of the first tier", [*QUICK, "--tests"])
     demo = list_files("counting the units of the demo", demo_flags)
     findings += [f"`make demo` compiles {file}, and `make test` does not" for file in demo - first]
+    full = list_files("counting the units of the second tier", [*FULL, "--test=commands"])
+    for library in SHARED_LIBRARIES:
+        if not any(f"/lib{library}-" in file for file in first & full):
+            findings.append(
+                f"both tiers compile {library}; compare their `cargo tree -f '{{p}} {{f}}'`, "
+                "and add the missing features to tests/Cargo.toml"
+            )
     if len(first) > MAX_UNITS:
         findings.append(f"`make test` compiles {len(first)} units; MAX_UNITS allows {MAX_UNITS}")
     return findings
