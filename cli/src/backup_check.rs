@@ -34,7 +34,7 @@ pub(super) async fn run(
     let contents = contents.with_context(|| format!("cannot restore {}", backup.display()))?;
     let effect = match contents.role {
         "authority" => {
-            "it takes new keys, its unfinished jobs fail, and its kept forests end, so payments need a new training; tokens and invitations must be created again, and `quorate \
+            "it takes new keys, its unfinished jobs fail, its vertical models end, and its kept forests end if it is their first authority; tokens and invitations must be created again, and `quorate \
              authority review` and `accounts` import what happened since"
         }
         "aggregator" => {

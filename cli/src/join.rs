@@ -11,7 +11,7 @@ use quorate_client::joining::{self, JoinedDeployment};
 use quorate_client::schema_file::read_text;
 use quorate_protocols::wire::Name;
 use quorate_runtime::internal::joining::peek_services;
-use quorate_runtime::internal::{KeptModel, StoreOwner};
+use quorate_runtime::internal::{KeptKind, KeptModel, StoreOwner};
 use quorate_runtime::invitations::{InvitationLine, Invited, KnownService, ServiceKind, lines_in};
 use quorate_runtime::store::{Store, StoreError, folder};
 use quorate_runtime::transport::Transport;
@@ -116,7 +116,7 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     let http = Transport::new(Duration::from_secs(args.retry_timeout))?.telling(say_waits());
     let mut ended_models = Vec::new();
     let joined = async {
-        ended_models = warn_of_kept_models(&store, &args.retire).await?;
+        ended_models = warn_of_kept_models(&store, &lines, &args.retire).await?;
         let (joined, mut remaining) = (joining::join(&store, &http, &lines).await?, Vec::new());
         for name in &args.retire {
             remaining = retire_authority(&store, name).await?;
@@ -147,24 +147,36 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Names and returns the models that stop scoring without the `retired` authorities.
-async fn warn_of_kept_models(store: &Store, retired: &[Name]) -> anyhow::Result<Vec<KeptModel>> {
-    if retired.is_empty() {
+/// Names and returns the models that stop scoring with the authorities of these `lines`, and without the `retired` ones.
+async fn warn_of_kept_models(
+    store: &Store,
+    lines: &[InvitationLine],
+    retired: &[Name],
+) -> anyhow::Result<Vec<KeptModel>> {
+    let known = joining::services(store).await?;
+    let invited = lines
+        .iter()
+        .map(InvitationLine::service)
+        .filter(|service| service.kind == ServiceKind::Authority);
+    let added =
+        Vec::from_iter(invited.filter(|service| known.iter().all(|one| one.name != service.name)));
+    if retired.is_empty() && added.is_empty() {
         return Ok(Vec::new());
     }
     // The store is a party's or an aggregator's, so one list is empty.
     let mut models = list_kept_models(store).await?;
     models.extend(quorate_aggregator::list_kept_models(store).await?);
-    models.retain_mut(|model| {
-        model.authorities.retain(|authority| retired.contains(authority));
-        !model.authorities.is_empty()
+    models.retain(|model| {
+        let lost = model.authorities.iter().find(|authority| retired.contains(authority));
+        let foreign = added.iter().find(|service| !model.authorities.contains(&service.name));
+        let change = match (lost, foreign.filter(|_| model.kind == KeptKind::Vertical)) {
+            (Some(lost), _) => format!("{lost} is retired"),
+            (None, Some(foreign)) => format!("{} joins", foreign.name),
+            (None, None) => return false,
+        };
+        eprintln!("warning: {}", model.warn_of(&change));
+        true
     });
-    for model in &models {
-        eprintln!(
-            "warning: {}; to score with it again, join a new invitation of that authority",
-            model.warn()
-        );
-    }
     Ok(models)
 }
 

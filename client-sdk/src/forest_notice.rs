@@ -24,8 +24,9 @@ pub async fn announce_retirement(
     let identity = load_or_create_identity(store, bank.as_str()).await?.identity;
     joining::trust(store, http).await?;
     http.connections().identify(Subject::Party(bank.clone()), &identity);
-    let unknown =
-        || PartyError::Config("this store no longer has the forest's authority".to_owned());
+    let unknown = || {
+        PartyError::Config("this store has retired the forest's authority; once the aggregator has too, nothing scores with it".to_owned())
+    };
     let name = ledger.find_authority().ok_or_else(unknown)?;
     let url = keys::find_urls(store, name).await?.pop().ok_or_else(unknown)?;
     let (authority, _) = keys::meet_authority(store, http, &url).await?;

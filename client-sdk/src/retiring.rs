@@ -98,6 +98,12 @@ pub(crate) async fn has_predecessor(store: &Store, name: &str) -> Result<bool, P
     Ok(load_predecessor(store, name).await?.is_some())
 }
 
+/// Returns whether the store has retired an authority, or an authority's name has passed to another key.
+pub(crate) async fn has_retired_any(store: &Store) -> Result<bool, StoreError> {
+    Ok(!list_retired(store).await?.is_empty()
+        || !store.list_keys(PIN, PREDECESSOR).await?.is_empty())
+}
+
 /// Returns the jobs that every authority must know because they had a predecessor, or `None` if the store has none.
 pub(crate) async fn list_inherited_jobs(
     store: &Store,

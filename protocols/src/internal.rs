@@ -42,6 +42,9 @@ pub const ACCEPTED_RESULT: &str = "result";
 /// The header with which a joining party says that it accepts salted model hashes. Earlier aggregators ignore it.
 pub const SALT_HEADER: &str = "quorate-model-salt";
 
+/// The header with which an aggregator says that it names all authorities in threshold jobs and payments trainings.
+pub const ALL_AUTHORITIES_HEADER: &str = "quorate-all-authorities";
+
 /// The aggregator's notice to an authority that a job has ended, whatever its outcome.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct JobEnded {

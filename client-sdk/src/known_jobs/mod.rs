@@ -8,7 +8,7 @@ mod verdict;
 
 use quorate_protocols::job::AuthorityKey;
 use quorate_protocols::round::party::PartyJob;
-use quorate_protocols::wire::{decode, encode};
+use quorate_protocols::wire::{Name, decode, encode};
 use quorate_runtime::internal::LossReport;
 use quorate_runtime::internal::joining::{KnownJobs, PIN, UnlistedJobs};
 use serde::de::DeserializeOwned;
@@ -38,7 +38,7 @@ pub(crate) const REMEDY: &str = "ask its operator to run `quorate authority succ
 /// Whether an authority passes while its operator has yet to decide about missing sums.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClosedHistory {
-    /// It rejects the jobs over tables itself.
+    /// It rejects jobs over tables itself.
     Passes,
     /// It has approved a job over tables before its history closed.
     Fails,
@@ -56,8 +56,8 @@ pub(crate) async fn list_past_jobs(store: &Store) -> Result<Vec<PastJob>, PartyE
         }
         let authorities = manifest.map(|manifest| manifest.authorities.clone()).unwrap_or_default();
         let has_one = authorities.len() == 1;
-        let uploaded = store.count_rounds(&id, &["receipt.held"]).await?;
-        let opened = uploaded.min(store.count_rounds(&id, &["result.accepted"]).await?);
+        let uploads = store.count_rounds(&id, &["receipt.held"]).await?;
+        let opened = uploads.min(store.count_rounds(&id, &["result.accepted"]).await?);
         let mut rounds = opened.max(store.count_rounds(&id, &ANSWERED).await?);
         if has_one {
             // The first authority answers before a bank adds its noise, and the others after it.
@@ -65,7 +65,7 @@ pub(crate) async fn list_past_jobs(store: &Store) -> Result<Vec<PastJob>, PartyE
         }
         let is_lone =
             has_one && manifest.is_some_and(|job| job.is_threshold() || job.is_payments());
-        jobs.push(PastJob { id, joined_ms, rounds, authorities, is_lone });
+        jobs.push(PastJob { id, joined_ms, rounds, uploads, authorities, is_lone });
     }
     Ok(jobs)
 }
@@ -120,10 +120,17 @@ pub(crate) async fn check_known_jobs(
         return Ok(());
     }
     let mut memories = Vec::new();
+    let mut is_final = true;
     for authority in authorities {
         let recovered_epoch = recovered.contains(&&authority.key).then_some(authority.key.epoch);
-        match fetch_memory(http, authority, closed).await? {
-            Some(memory) => memories.push(AuthorityMemory { recovered_epoch, ..memory }),
+        let report: Option<LossReport> = fetch(http, authority, "losses").await?;
+        is_final &= report.as_ref().is_some_and(|report| !report.is_closed);
+        let report = report.map(|report| report.to_clock(now_ms()));
+        match fetch(http, authority, "jobs").await? {
+            Some(jobs) => {
+                let memory = read_memory(&authority.key.name, jobs, report, closed);
+                memories.push(AuthorityMemory { recovered_epoch, ..memory });
+            }
             None if inherited.is_none() => return Ok(()),
             None => {
                 let name = &authority.key.name;
@@ -137,8 +144,8 @@ pub(crate) async fn check_known_jobs(
     let jobs = list_past_jobs(store).await?;
     let inherited = inherited.unwrap_or_default();
     excuses.apply(&jobs, &inherited, &memories).map_err(describe)?;
-    // The next job checks again, because the operator can still decide in either way.
-    if memories.iter().all(|memory| !memory.is_undecided) {
+    // Otherwise the next job checks again, because an operator has yet to decide or to upgrade.
+    if is_final {
         store.commit(Batch::new().put_record(PIN, CHECKED, encode(&(current, excuses)))).await?;
     }
     Ok(())
@@ -153,30 +160,29 @@ fn describe(forgotten: Forgotten) -> PartyError {
     ))
 }
 
-/// Returns what an authority remembers, or `None` if its version cannot list its jobs.
-async fn fetch_memory(
-    http: &Transport,
-    authority: &PinnedAuthority,
+/// Returns what an authority remembers. Version 0.8.0 has no `report`, and does not say when it lost or accepted what.
+fn read_memory(
+    name: &Name,
+    jobs: KnownJobs,
+    report: Option<LossReport>,
     closed: ClosedHistory,
-) -> Result<Option<AuthorityMemory>, PartyError> {
-    let report: Option<LossReport> = fetch(http, authority, "losses").await?;
-    let report = report.map(|report| report.to_clock(now_ms()));
-    let Some(jobs): Option<KnownJobs> = fetch(http, authority, "jobs").await? else {
-        return Ok(None);
-    };
+) -> AuthorityMemory {
     let is_undecided = match &report {
         Some(report) => report.is_closed && closed == ClosedHistory::Passes,
-        // Version 0.8.0 does not say which loss it has accepted.
-        None => jobs.unlisted != UnlistedJobs::Unknown,
+        None => jobs.unlisted == UnlistedJobs::Waived,
     };
-    let accepted = report.map(|report| report.accepted).unwrap_or_default();
-    Ok(Some(AuthorityMemory {
-        name: authority.key.name.clone(),
+    let report = report.unwrap_or_else(|| LossReport {
+        unlisted_before_ms: (jobs.unlisted == UnlistedJobs::Reviewed).then_some(u64::MAX),
+        ..LossReport::default()
+    });
+    AuthorityMemory {
+        name: name.clone(),
         recovered_epoch: None,
         jobs,
-        accepted,
+        accepted: report.accepted,
+        unlisted_before_ms: report.unlisted_before_ms,
         is_undecided,
-    }))
+    }
 }
 
 /// Returns the answer of `GET /v1/authority/{route}`, or `None` if the authority's version lacks it.

@@ -1,7 +1,7 @@
 //! Decides whether authorities know enough of a party's earlier jobs. It uses no store and no network.
 //!
 //! - An authority that was recovered must still know its jobs. After a retirement, every authority must know the jobs before it.
-//! - A threshold or payments job with one authority is known if any authority lists it.
+//! - A job with one authority is known if any authority lists it.
 //! - An authority may lack a job if it has an acceptance that is about this job.
 //! - If all lack it, that acceptance must be new to the party. The job is then lost for good, and nobody needs to know it.
 
@@ -21,9 +21,11 @@ pub(crate) struct PastJob {
     pub(super) joined_ms: u64,
     /// How many of its rounds were opened with the party's uploads.
     pub(crate) rounds: u64,
+    /// How many rounds it has uploaded to. The last one may have opened without the party seeing its result.
+    pub(super) uploads: u64,
     /// Empty if the party no longer has the manifest.
     pub(super) authorities: Vec<AuthorityKey>,
-    /// Whether it is a threshold or payments job with one authority.
+    /// Whether it is a threshold or payments job with one authority, which may have been the only one of several to see it.
     pub(crate) is_lone: bool,
 }
 
@@ -51,13 +53,25 @@ pub(super) struct AuthorityMemory {
     pub(super) jobs: KnownJobs,
     /// With times by the party's clock.
     pub(super) accepted: Vec<AcceptedLoss>,
+    /// The time before which it has the sums of unlisted jobs, except lone ones.
+    pub(super) unlisted_before_ms: Option<u64>,
     /// Whether it may lack any job for now.
     pub(super) is_undecided: bool,
 }
 
 impl AuthorityMemory {
-    fn knows(&self, job: &PastJob) -> bool {
-        self.is_undecided || self.jobs.has_rounds(&job.id, job.rounds)
+    fn knows(&self, job: &PastJob, rounds: u64) -> bool {
+        let is_earlier = |before_ms| !job.is_lone && job.joined_ms < before_ms;
+        self.is_undecided
+            || match self.jobs.count_rounds(&job.id) {
+                Some(released) => released >= rounds,
+                None => self.unlisted_before_ms.is_some_and(is_earlier),
+            }
+    }
+
+    /// Returns whether the authority has taken part in a job, and was not recovered since.
+    fn has_witnessed(&self, job: &PastJob) -> bool {
+        job.find_epoch(&self.name).is_some() && !self.may_have_lost(job)
     }
 
     /// Returns whether a recovery may lie between the authority's approval of a job and now.
@@ -93,15 +107,19 @@ impl Excuses {
         let accepted = || memories.iter().flat_map(|memory| &memory.accepted);
         let mut lost = Vec::new();
         for job in jobs.iter().filter(|job| !self.lost.contains(&job.id)) {
-            let must_know = |memory: &AuthorityMemory| {
-                !job.is_lone && (inherited.contains(&job.id) || memory.may_have_lost(job))
+            let witnesses = memories.iter().filter(|memory| memory.has_witnessed(job));
+            let witnessed = witnesses.filter_map(|memory| memory.jobs.count_rounds(&job.id)).max();
+            // A witness shows whether the party's last upload may have opened.
+            let imported_rounds = job.rounds.max(job.uploads.min(witnessed.unwrap_or(0)));
+            let lacks = |memory: &AuthorityMemory| {
+                let must_know = job.authorities.len() != 1
+                    && (inherited.contains(&job.id) || memory.may_have_lost(job));
+                let rounds = if memory.has_witnessed(job) { job.rounds } else { imported_rounds };
+                let is_excused = memory.accepted.iter().any(|loss| job.is_within(loss));
+                must_know && !memory.knows(job, rounds) && !is_excused
             };
-            let is_excused =
-                |memory: &AuthorityMemory| memory.accepted.iter().any(|loss| job.is_within(loss));
-            let mut at_fault = memories
-                .iter()
-                .find(|memory| must_know(memory) && !memory.knows(job) && !is_excused(memory));
-            if !memories.iter().any(|memory| memory.knows(job)) {
+            let mut at_fault = memories.iter().find(|memory| lacks(memory));
+            if !memories.iter().any(|memory| memory.knows(job, job.rounds)) {
                 lost.push(job.id.clone());
                 if !accepted().any(|loss| job.is_within(loss) && !self.used.contains(&loss.id)) {
                     at_fault = at_fault.or(memories.first());
@@ -140,6 +158,7 @@ mod tests {
             id: id.to_owned(),
             joined_ms,
             rounds: 2,
+            uploads: 2,
             is_lone: authorities.len() == 1,
             authorities,
         }
@@ -153,6 +172,7 @@ mod tests {
             recovered_epoch: None,
             jobs,
             accepted: accepted.to_vec(),
+            unlisted_before_ms: None,
             is_undecided: false,
         }
     }
@@ -197,6 +217,23 @@ mod tests {
         };
         assert_eq!(blame(&shared, false, &with(&[])).unwrap(), "b");
         assert_eq!(blame(&shared, false, &with(&[restore("b", 7)])), None);
+    }
+
+    #[test]
+    fn a_successor_must_know_a_round_that_may_have_opened_without_the_party_seeing_it() {
+        let unseen = PastJob { uploads: 3, ..job("j", 10, &[("a", 0), ("b", 0)]) };
+        let with =
+            |witnessed| [memory("a", &[("j", witnessed)], &[]), memory("c", &[("j", 2)], &[])];
+        assert_eq!(blame(&unseen, true, &with(3)).unwrap(), "c");
+        assert_eq!(blame(&unseen, true, &with(2)), None);
+    }
+
+    #[test]
+    fn a_recovery_without_ids_vouches_only_for_earlier_jobs_with_all_authorities() {
+        let recovered = [AuthorityMemory { unlisted_before_ms: Some(20), ..memory("a", &[], &[]) }];
+        assert_eq!(blame(&job("j", 10, &[("a", 0), ("b", 0)]), true, &recovered), None);
+        assert!(blame(&job("j", 20, &[("a", 0), ("b", 0)]), true, &recovered).is_some());
+        assert!(blame(&job("j", 10, &[("a", 0)]), true, &recovered).is_some());
     }
 
     #[test]

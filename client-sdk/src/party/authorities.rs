@@ -14,7 +14,7 @@ use crate::clock::now_ms;
 use crate::identity::StoredIdentity;
 use crate::keys::{self, PinnedAuthority};
 use crate::known_jobs::{ClosedHistory, check_known_jobs};
-use crate::retiring::list_job_ids;
+use crate::retiring::{has_retired_any, list_job_ids};
 use crate::store::Store;
 use crate::transport::{Ask, Transport};
 
@@ -45,7 +45,7 @@ pub(super) struct Enrolment {
 }
 
 impl Meeting<'_> {
-    /// Pins the authorities at these `urls`, enrols there, and checks that they know the party's jobs.
+    /// Pins the authorities at these `urls`, and enrols there.
     pub(super) async fn enrol(&self, urls: &[String]) -> Result<Enrolment, PartyError> {
         let Self { store, http, party, tenant, .. } = *self;
         let mut authorities = Vec::new();
@@ -77,7 +77,10 @@ impl Meeting<'_> {
             authorities.push(authority);
         }
         let (keys, _) = keys::enrol(store, http, party, &authorities).await?;
-        check_known_jobs(store, http, &authorities, ClosedHistory::Passes).await?;
+        // After a mere recovery, only new jobs wait for the check, so that running jobs and kept models go on.
+        if has_retired_any(store).await? {
+            check_known_jobs(store, http, &authorities, ClosedHistory::Passes).await?;
+        }
         Ok(Enrolment { keys, authorities, contact: Contact::Made { marks_small_changes }, clocks })
     }
 
@@ -183,9 +186,12 @@ impl PartyCore {
         }
     }
 
-    /// Rejects a new job if the authorities have forgotten an earlier one.
+    /// Rejects a new job if the authorities have forgotten an earlier one. A scoring job of payments costs nothing.
     pub(super) fn check_memories<'a>(&'a self, job: &'a Manifest) -> Compiled<'a, ()> {
         Box::pin(async {
+            if job.scores_payments() {
+                return Ok(());
+            }
             let closed =
                 if job.needs_companions() { ClosedHistory::Fails } else { ClosedHistory::Passes };
             check_known_jobs(&self.store, &self.http, &self.trusted().authorities, closed).await

@@ -42,7 +42,7 @@ pub struct PartySettings {
 
 impl Party {
     /// Opens the store, loads or makes keys, pins the services, and enrols at every authority. A party
-    /// that has had jobs waits for an absent authority only once it needs it.
+    /// that has had jobs waits for an absent authority only before it takes part in one.
     ///
     /// # Errors
     /// [`StoreError::Locked`](crate::store::StoreError::Locked) when another process uses the

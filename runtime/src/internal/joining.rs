@@ -62,7 +62,7 @@ pub enum UnlistedJobs {
 /// The jobs that an authority took part in, or has taken over.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct KnownJobs {
-    /// The number of rounds that it has charged in each job, by a hash of its id, so that no party learns another's.
+    /// The number of rounds that it has released in each job, by a hash of its id, so that no party learns another's.
     pub rounds: BTreeMap<Hash, u64>,
     /// What holds for all other jobs. Only parties of 0.8.0 go by it.
     pub unlisted: UnlistedJobs,
@@ -84,10 +84,10 @@ impl KnownJobs {
         self.unlisted = self.unlisted.max(source.unlisted.min(UnlistedJobs::Reviewed));
     }
 
-    /// Returns whether the authority has charged at least so many `rounds` of a job.
+    /// Returns how many rounds of a job the authority has released, if it lists the job.
     #[must_use]
-    pub fn has_rounds(&self, job: &str, rounds: u64) -> bool {
-        self.rounds.get(&Self::hide(job)).is_some_and(|known| *known >= rounds)
+    pub fn count_rounds(&self, job: &str) -> Option<u64> {
+        self.rounds.get(&Self::hide(job)).copied()
     }
 }
 

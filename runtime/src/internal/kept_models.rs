@@ -53,17 +53,28 @@ impl KeptModel {
         Some(Self { job, kind: KeptKind::Payments, authorities: vec![authority.clone()] })
     }
 
-    /// Returns a warning that says what ends the model.
+    /// Returns a warning that names every change which ends the model.
     #[must_use]
     pub fn warn(&self) -> String {
+        let authorities = Vec::from_iter(self.authorities.iter().map(Name::as_str)).join(" or ");
+        match self.kind {
+            KeptKind::Payments => self.warn_of(&format!("{authorities} is retired")),
+            KeptKind::Vertical => {
+                self.warn_of(&format!("{authorities} is retired, or another authority joins"))
+            }
+        }
+    }
+
+    /// Returns a warning that this `change` ends the model.
+    #[must_use]
+    pub fn warn_of(&self, change: &str) -> String {
         let kind = match self.kind {
             KeptKind::Payments => "payments",
             KeptKind::Vertical => "vertical",
         };
-        let authorities = Vec::from_iter(self.authorities.iter().map(Name::as_str)).join(" or ");
+        let job = self.job.to_string();
         format!(
-            "the {kind} model of job {:.12} stops scoring once {authorities} is retired, and then needs a new training",
-            self.job.to_string()
+            "the {kind} model of job {job:.12} stops scoring once {change}, and then needs a new training"
         )
     }
 }

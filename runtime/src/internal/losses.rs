@@ -37,6 +37,9 @@ pub struct LossReport {
     pub is_closed: bool,
     /// The time from which it has every sum of the deployment.
     pub knows_since_ms: u64,
+    /// The time before which it has the sums of jobs with all authorities, but perhaps not their ids. Version 0.8.0 kept none in a
+    /// recovery.
+    pub unlisted_before_ms: Option<u64>,
     /// Its operator's acceptances, and those of its sources.
     pub accepted: Vec<AcceptedLoss>,
 }
@@ -51,6 +54,7 @@ impl LossReport {
         if self.knows_since_ms > 0 {
             self.knows_since_ms = convert(self.knows_since_ms);
         }
+        self.unlisted_before_ms = self.unlisted_before_ms.map(convert);
         for loss in &mut self.accepted {
             loss.at_ms = convert(loss.at_ms);
         }

@@ -18,6 +18,7 @@ use quorate_client::vectors::bulk_info;
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::{SignedSuccession, follow};
+use quorate_protocols::internal::ALL_AUTHORITIES_HEADER;
 use quorate_protocols::internal::LAST_EDITION;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::policy::Spent;
@@ -590,7 +591,7 @@ impl AuthorityClients {
 
     /// Adds what every post to the authority at `url` has.
     fn complete_post(&self, url: &str, request: RequestBuilder) -> RequestBuilder {
-        let request = request.timeout(TIMEOUT);
+        let request = request.timeout(TIMEOUT).header(ALL_AUTHORITIES_HEADER, "1");
         match self.positions.read().unwrap_or_else(PoisonError::into_inner).get(url) {
             Some(position) => request.header(POSITION_HEADER, position),
             None => request,

@@ -2,6 +2,7 @@
 
 use axum::body::Bytes;
 use axum::extract::{RawQuery, State};
+use axum::http::HeaderMap;
 use quorate_protocols::continuity::check_own_keys;
 use quorate_protocols::fedv;
 use quorate_protocols::machine::Context;
@@ -32,6 +33,7 @@ pub(super) fn check_uncharged(has_entry: bool) -> Result<(), Rejection> {
 pub(crate) async fn register(
     State(authority): State<SharedAuthority>,
     RawQuery(query): RawQuery,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Answer {
     let Message::Register(manifest) = routes::message(&body)? else {
@@ -43,6 +45,7 @@ pub(crate) async fn register(
             "the manifest names a different aggregator from the one that this authority invited";
         return Err(Rejection::new(Code::BadManifest, why).into());
     }
+    super::losses::note_aggregator(authority.driver.store(), &headers).await?;
     // The aggregator repeats this request to learn whether a job has survived a change of keys.
     check_own_keys(authority.parties().first_epoch, &manifest, &authority.config.name)?;
     if authority.accounts_closed

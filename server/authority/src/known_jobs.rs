@@ -12,9 +12,9 @@ use quorate_service::routes;
 use super::SharedAuthority;
 use super::records::{INHERITED_JOBS, JOB, PAYMENTS_JOB, VERTICAL_JOB};
 
-/// Events of a round of sums, an epoch of a vertical job, and a version of a payments model.
+/// Events that no abort takes back: of a round of sums, an epoch of a vertical job, and a version of a payments model.
 const ANSWERED: [&str; 5] =
-    ["key.promised", "scores.released", "leaves.released", "cells.summed", "version.charged"];
+    ["key.released", "scores.released", "leaves.released", "cells.summed", "version.charged"];
 
 /// Returns the jobs that the authority has taken over.
 async fn load_inherited(store: &Store) -> Result<KnownJobs, StoreError> {

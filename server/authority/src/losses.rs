@@ -7,17 +7,21 @@
 //! An acceptance is about the jobs before it. Parties check that, so it excuses no later loss.
 
 use axum::extract::State;
+use axum::http::HeaderMap;
+use quorate_protocols::internal::ALL_AUTHORITIES_HEADER;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::{AcceptedLoss, LossReport, LossScope};
-use quorate_runtime::store::{Batch, Store};
+use quorate_runtime::store::{Batch, Store, StoreError};
 use quorate_service::http::Problem;
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 use serde::{Deserialize, Serialize};
 
 use super::members::Members;
-use super::records::{HISTORY_INCOMPLETE, LOSSES};
+use super::records::{
+    ACCOUNTS_GAP, CLOSED_ACCOUNTS, HISTORY_INCOMPLETE, LOSSES, UPGRADED_AGGREGATOR,
+};
 use super::review::load_inheritance;
 use super::{SharedAuthority, epochs, recovery};
 
@@ -26,7 +30,7 @@ use super::{SharedAuthority, epochs, recovery};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum LoneJobs {
     None,
-    /// An earlier version wrote the backup.
+    /// The authority or the aggregator ran an earlier version at the time of the backup.
     IfFirst,
     /// Such a job was running.
     Running,
@@ -72,7 +76,20 @@ impl HistoryGap {
         Batch::new().put_record(HISTORY_INCOMPLETE, "", encode(&self))
     }
 
-    /// Returns why the histories of the `sources` do not fill the gap of the authority `me`.
+    /// Returns the write that keeps the gap for the accounts, which are opened separately and perhaps from other sources.
+    pub(crate) fn leave_to_accounts(self) -> Batch {
+        Batch::new().put_record(CLOSED_ACCOUNTS, ACCOUNTS_GAP, encode(&self))
+    }
+
+    /// Returns the gap in the closed accounts, unless the operator has accepted its loss.
+    pub(crate) async fn load_of_accounts(store: &Store) -> anyhow::Result<Option<Self>> {
+        match store.get_record(CLOSED_ACCOUNTS, ACCOUNTS_GAP).await? {
+            Some(record) => Ok(Some(decode_own(&record)?)),
+            None => Self::load(store).await,
+        }
+    }
+
+    /// Returns why the `sources` do not fill the gap of the authority `me`.
     pub(crate) fn find_shortfall(&self, me: &Name, sources: &[LossSource]) -> Option<&'static str> {
         let is_first = sources.iter().all(|source| source.name > *me);
         let reaches_back =
@@ -80,13 +97,15 @@ impl HistoryGap {
         match self.lone_jobs {
             _ if sources.is_empty() => Some("no other authority has supplied the missing sums"),
             LoneJobs::IfFirst if is_first => Some(
-                "an earlier version wrote the backup, and its threshold and payments jobs were known only to this authority",
+                "the backup is from before the upgrade to 0.9.0, when only this authority knew the threshold and payments jobs",
             ),
             LoneJobs::Running => {
                 Some("a job that only this authority knew was running at the time of the backup")
             }
             _ if self.backup_ms.is_none_or(reaches_back) => None,
-            _ => Some("every authority of --as-at has joined, or has lost sums, after the backup"),
+            _ => Some(
+                "every authority of --as-at has joined, or has lost sums, after the time in the backup",
+            ),
         }
     }
 }
@@ -96,6 +115,8 @@ impl HistoryGap {
 pub(crate) struct KnownLosses {
     /// The time from which the authority has every sum. `None` means since its first party enrolled.
     knows_since_ms: Option<u64>,
+    /// As [`LossReport::unlisted_before_ms`].
+    unlisted_before_ms: Option<u64>,
     accepted: Vec<AcceptedLoss>,
 }
 
@@ -107,8 +128,7 @@ impl KnownLosses {
         }
     }
 
-    /// Derives the losses of a store that only earlier versions have used. They kept no list of the jobs before a recovery,
-    /// so every reviewed recovery counts as accepted.
+    /// Derives the losses of a store that only earlier versions have used.
     async fn reconstruct(store: &Store) -> anyhow::Result<Self> {
         let mut losses = Self::default();
         if store.get_record(HISTORY_INCOMPLETE, "").await?.is_some() {
@@ -116,10 +136,14 @@ impl KnownLosses {
         }
         let epoch = epochs::first(store).await?;
         if let Some(authority) = recovery::name_of(store).await?.filter(|_| epoch > 0) {
-            // An epoch is the time of its keys, in seconds.
-            let at_ms = u64::from(epoch) * 1000;
-            let scope = LossScope::Restore { authority, epoch };
-            losses.accepted.push(AcceptedLoss { id: at_ms, at_ms, scope });
+            // An epoch is the time of its keys, in whole seconds.
+            let at_ms = (u64::from(epoch) + 1) * 1000;
+            if has_only_compared(store).await? {
+                losses.unlisted_before_ms = Some(at_ms);
+            } else {
+                let scope = LossScope::Restore { authority, epoch };
+                losses.accepted.push(AcceptedLoss { id: at_ms, at_ms, scope });
+            }
         }
         let Some(inheritance) = load_inheritance(store).await? else { return Ok(losses) };
         losses.knows_since_ms = Some(inheritance.waived_ms);
@@ -128,11 +152,8 @@ impl KnownLosses {
             losses.accepted.push(AcceptedLoss { id: at_ms, at_ms, scope: LossScope::Succession });
         }
         if super::known_jobs::has_recovered_source(store).await? {
-            for (authority, at_ms) in inheritance.sources {
-                let epoch = u32::try_from(at_ms / 1000).unwrap_or(u32::MAX);
-                let scope = LossScope::Restore { authority, epoch };
-                losses.accepted.push(AcceptedLoss { id: at_ms, at_ms, scope });
-            }
+            let imported_ms = inheritance.sources.into_values().max();
+            losses.unlisted_before_ms = losses.unlisted_before_ms.max(imported_ms);
         }
         Ok(losses)
     }
@@ -173,6 +194,8 @@ impl KnownLosses {
     ) -> anyhow::Result<()> {
         let starts = sources.iter().map(|source| source.report.knows_since_ms);
         self.knows_since_ms = starts.chain(self.find_start(store).await?).min();
+        let unlisted = sources.iter().filter_map(|source| source.report.unlisted_before_ms);
+        self.unlisted_before_ms = self.unlisted_before_ms.max(unlisted.max());
         for loss in sources.iter().flat_map(|source| &source.report.accepted) {
             if !self.accepted.iter().any(|known| known.id == loss.id && known.scope == loss.scope) {
                 self.accepted.push(loss.clone());
@@ -198,6 +221,39 @@ impl KnownLosses {
     }
 }
 
+/// Returns whether the aggregator last said that it names all authorities in every job.
+pub(crate) async fn is_aggregator_upgraded(store: &Store) -> Result<bool, StoreError> {
+    Ok(store.get_record(LOSSES, UPGRADED_AGGREGATOR).await?.is_some())
+}
+
+/// Notes what the `headers` of the aggregator's request say about its version.
+pub(super) async fn note_aggregator(store: &Store, headers: &HeaderMap) -> Result<(), StoreError> {
+    match (headers.contains_key(ALL_AUTHORITIES_HEADER), is_aggregator_upgraded(store).await?) {
+        (true, false) => {
+            store.commit(Batch::new().put_record(LOSSES, UPGRADED_AGGREGATOR, Vec::new())).await
+        }
+        (false, true) => store.commit(Batch::new().del_record(LOSSES, UPGRADED_AGGREGATOR)).await,
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether the review of the last recovery took the sums from another authority, and nobody accepted a loss.
+async fn has_only_compared(store: &Store) -> anyhow::Result<bool> {
+    const PAGE: u32 = 10_000;
+    let mut has_compared = false;
+    let mut after = 0;
+    while let page @ [.., newest] = store.job_facts_since("", after, PAGE).await?.as_slice() {
+        after = newest.seq;
+        for review in page.iter().filter(|entry| entry.fact.predicate == "recovery.reviewed") {
+            if review.fact.body["forgotten_sums_accepted"] == true {
+                return Ok(false);
+            }
+            has_compared |= !review.fact.body["compared_with"][0].is_null();
+        }
+    }
+    Ok(has_compared)
+}
+
 /// Returns when each party last enrolled keys. The first format kept no time, so its parties have 0.
 async fn list_enrolment_times(store: &Store) -> anyhow::Result<Vec<u64>> {
     let parties = Members::load(store, 0).await?.listed();
@@ -213,6 +269,7 @@ pub(super) async fn report(State(authority): State<SharedAuthority>) -> Answer {
         now_ms,
         is_closed: authority.is_history_incomplete,
         knows_since_ms: start.unwrap_or(now_ms),
+        unlisted_before_ms: losses.unlisted_before_ms,
         accepted: losses.accepted,
     })
 }

@@ -45,6 +45,8 @@ pub(crate) const FIRST_EPOCH: &str = "first-epoch";
 pub(crate) const SUCCESSIONS: &str = "succession";
 /// Kind of the record with what running jobs may have cost; there until the accounts were compared.
 pub(crate) const CLOSED_ACCOUNTS: &str = "accounts-closed";
+/// Key of the record beside it with the gap that a review has closed only for the history of sums.
+pub(crate) const ACCOUNTS_GAP: &str = "gap";
 /// Kind of the record with the time of the last backup, in milliseconds.
 pub(crate) const LAST_BACKUP: &str = "last-backup";
 /// Kind of the records of the differencing guard: the ledger of companions, and the jobs that are older than it.
@@ -56,6 +58,8 @@ pub(crate) const FREEZE: &str = "freeze";
 pub(crate) const HISTORY_INCOMPLETE: &str = "history-incomplete";
 /// Kind of the record with the losses of sums that an operator has accepted.
 pub(crate) const LOSSES: &str = "accepted-losses";
+/// Key of the empty record beside it that exists while the aggregator names all authorities in every job.
+pub(crate) const UPGRADED_AGGREGATOR: &str = "upgraded-aggregator";
 /// Kind of the records with the chunks of long functional keys in PostgreSQL, by job, label and hash.
 pub(crate) const KEY_CHUNK: &str = "released-key-chunk";
 /// Kind of the records with the newest opened run of a search, by job.

@@ -30,7 +30,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::{Zeroize as _, Zeroizing};
 
-use super::losses::{HistoryGap, KnownLosses, LoneJobs};
+use super::losses::{HistoryGap, KnownLosses, LoneJobs, is_aggregator_upgraded};
 use super::records::{
     CLOSED_ACCOUNTS, COMPANIONS, ENCAPSULATION, HISTORY_INCOMPLETE, IDENTITY, INHERITED_JOBS,
     INVITED_AGGREGATOR, KEY_SECRET, LAST_BACKUP, LOSSES, MEMBER, NAME, PARTY, SUCCESSIONS,
@@ -154,11 +154,11 @@ impl Lasting {
         ];
         let mut records = Vec::new();
         for kind in LASTING {
-            if let Some((_, value)) = derived.iter().find(|(of, _)| *of == kind) {
-                records.push((kind.to_owned(), String::new(), value.clone()));
-                continue;
-            }
             let mut of_kind = store.list_records(kind, "").await?;
+            if let Some((_, value)) = derived.iter().find(|(of, _)| *of == kind) {
+                of_kind.retain(|(key, _)| !key.is_empty());
+                of_kind.push((String::new(), value.clone()));
+            }
             if kind == ENCAPSULATION {
                 // With the signature key, a quantum computer would open them.
                 of_kind.iter_mut().for_each(|(_, value)| value.clear());
@@ -179,8 +179,8 @@ impl Lasting {
 
 /// Returns the gap that a store with these `jobs` has if it is restored to its state at `at_ms`.
 async fn foresee_gap(store: &Store, jobs: &[Manifest], at_ms: u64) -> anyhow::Result<HistoryGap> {
-    let is_from_earlier_version = store.get_record(LOSSES, "").await?.is_none();
-    let mut lone_jobs = if is_from_earlier_version { LoneJobs::IfFirst } else { LoneJobs::None };
+    let mut lone_jobs =
+        if is_aggregator_upgraded(store).await? { LoneJobs::None } else { LoneJobs::IfFirst };
     for job in jobs.iter().filter(|job| job.authorities.len() == 1 && !job.scores_payments()) {
         // A job opens nothing once this authority has erased its part of the key.
         if !store.list_keys(KEY_SECRET, &format!("{}/", job.hash())).await?.is_empty() {
@@ -236,7 +236,7 @@ async fn closed(store: &Store) -> anyhow::Result<Option<Books>> {
 }
 
 /// Whether jobs with noise wait until the accounts were compared.
-pub(super) async fn accounts_closed(store: &Store) -> anyhow::Result<bool> {
+pub(crate) async fn accounts_closed(store: &Store) -> anyhow::Result<bool> {
     Ok(closed(store).await?.is_some())
 }
 
@@ -518,7 +518,7 @@ pub async fn open_accounts(store: &Store, others: &[Books], created: &Books) -> 
     let compared = json!({ "compared_with": others.len() });
     let audit_event = AuditRecord { body: compared, ..fact(&name, "accounts.opened", 0) };
     store
-        .commit(books.write(Batch::new()).del_record(CLOSED_ACCOUNTS, "").fact(audit_event))
+        .commit(books.write(Batch::new()).del_records(CLOSED_ACCOUNTS, "").fact(audit_event))
         .await?;
     Ok(())
 }

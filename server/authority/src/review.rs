@@ -156,8 +156,9 @@ pub(crate) async fn review(
         batch = batch.del_record(INVITED_AGGREGATOR, "");
     }
     let mut losses = KnownLosses::load(store).await?;
-    let mut shortfall = gap.and_then(|gap| gap.find_shortfall(&name, sources));
-    let is_accepted = shortfall.take_if(|_| *accepts_forgotten_sums).is_some();
+    // The parties can know of lost jobs that the gap does not show, so an acceptance counts even without a shortfall.
+    let is_accepted = gap.is_some() && *accepts_forgotten_sums;
+    let shortfall = gap.filter(|_| !is_accepted).and_then(|gap| gap.find_shortfall(&name, sources));
     if is_accepted || !others.is_empty() {
         let own = DifferencingGuard::open(store).await?.ledger();
         let mut sums = CompanionHistory::clone(&own);
@@ -193,6 +194,9 @@ pub(crate) async fn review(
                 Some(_) => batch.and(gap.write()),
                 None => batch.del_record(HISTORY_INCOMPLETE, ""),
             };
+            if shortfall.is_none() && !is_accepted && recovery::accounts_closed(store).await? {
+                batch = batch.and(gap.leave_to_accounts());
+            }
         }
     }
     if !batch.is_empty() {
@@ -287,7 +291,8 @@ pub(super) async fn history(State(authority): State<SharedAuthority>) -> Answer 
     let (members, config) = (authority.parties(), &authority.config);
     if authority.is_history_incomplete || members.unconfirmed().next().is_some() {
         let why = format!(
-            "authority {} was recovered too, and its own review is not complete; its operator must {REMEDY}",
+            "authority {} was recovered too, and its own review is not complete; its operator must {REMEDY}. If every \
+             authority was recovered, one of them omits --as-at and accepts the loss",
             config.name
         );
         return Err(Rejection::new(Code::WrongState, why).into());

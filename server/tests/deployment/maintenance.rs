@@ -168,7 +168,13 @@ fn stores_that_finished_every_kind_of_job_survive_every_maintenance_command() {
     run_script("rm -r bank3; cp -a bank3-copy bank3", world.folder());
     for name in PARTIES {
         let invitation = world.run(&format!("invite {name} --store auth-3"));
-        world.run_with(&format!("join --store {name} --retire auth-2"), &invitation);
+        let joined =
+            world.attempt_with(&format!("join --store {name} --retire auth-2"), &invitation);
+        let said = text(&joined.stderr);
+        assert!(joined.status.success(), "{said}");
+        let warning =
+            format!("vertical model of job {unfinished:.12} stops scoring once auth-2 is retired");
+        assert_eq!(said.contains(&warning), name != "network", "{said}");
     }
 
     // Rotate, move and rekey.

@@ -27,10 +27,10 @@ use serde::de::DeserializeOwned;
 
 use super::DatabaseArgs;
 use crate::encrypted;
-use crate::losses::LossSource;
+use crate::losses::{HistoryGap, LossSource};
 use crate::recovery::{
     AggregatorCharges, Renewed, become_successor, check_free_folder, find_uncharged,
-    identify_backup, most_charged, open_accounts, recover, replace_tls_root, rotate,
+    identify_backup, most_charged, name_of, open_accounts, recover, replace_tls_root, rotate,
 };
 use crate::review::{ReviewDecisions, ReviewOutcome, check_source, load_inheritance, review};
 
@@ -105,7 +105,7 @@ pub(super) enum Recovery {
         #[arg(long, conflicts_with = "as_at")]
         keep_parties: bool,
         /// Acceptance of the risk that a new sum, subtracted from a sum since the backup, reveals a party's figures. With
-        /// --as-at, it covers only the sums that those authorities lack.
+        /// --as-at, the sums of those authorities are still added.
         #[arg(long)]
         accept_forgotten_sums: bool,
         /// Party that the sums of the other authority may leave without an anonymity group, because its owner agreed to be seen alone.
@@ -203,7 +203,8 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
                 recover(&store, backup.as_ref().map(|bytes| bytes.as_slice()), tenant).await?;
             store.close().await;
             say!(
-                "{name}: new keys of epoch {epoch}; jobs that it approved earlier cannot continue"
+                "{name}: new keys of epoch {epoch}; jobs that it approved earlier cannot continue, and \
+                 vertical models and the payments models whose first authority it is need a new training"
             );
             say!(
                 "{parties} parties are enrolled as in the copy, which lacks later removals, replaced or rotated keys, and sums"
@@ -280,7 +281,10 @@ pub(super) async fn run(action: Recovery) -> anyhow::Result<()> {
             let others = fetch_accounts(&store, &as_at).await?;
             let created = match in_full {
                 Some(place) => fetch_charges(&at(&place)?, accept_missing_jobs).await?,
-                None => AggregatorCharges::default(),
+                None => {
+                    check_charges_known(&store, &fetch_losses(&as_at).await?).await?;
+                    AggregatorCharges::default()
+                }
             };
             let unknown = find_uncharged(&store, &created.unknown).await?;
             if let Some(first) = unknown.first() {
@@ -320,12 +324,26 @@ async fn succeed(
     }
     let closed = "the budgets and the history of sums stay closed";
     let outcome = review(store, &decisions).await.context(closed)?;
+    outcome.shortfall.into_iter().for_each(print_shortfall);
+    check_charges_known(store, &decisions.losses).await?;
     open_accounts(store, &accounts, &Books::default()).await?;
     say!(
         "this authority now knows the budgets and sums that --as-at knows; each party checks that its own jobs are \
          among them, and must repeat `quorate party agree`"
     );
-    outcome.shortfall.into_iter().for_each(print_shortfall);
+    Ok(())
+}
+
+/// Fails if jobs since the backup may have spent what none of the `sources` has charged.
+async fn check_charges_known(store: &Store, sources: &[LossSource]) -> anyhow::Result<()> {
+    let name = name_of(store).await?.context("this is not an authority's store")?;
+    let gap = HistoryGap::load_of_accounts(store).await?;
+    if let Some(shortfall) = gap.and_then(|gap| gap.find_shortfall(&name, sources)) {
+        bail!(
+            "the accounts stay closed, because spent epsilon may be missing: {shortfall}; run `quorate authority accounts` \
+             with --as-at at an authority that knows these jobs, or add --in-full AGGREGATOR.token"
+        );
+    }
     Ok(())
 }
 
@@ -377,7 +395,8 @@ async fn fetch_inheritance(places: &[String]) -> anyhow::Result<Inheritance> {
 
 /// Returns a review that only compares with the authorities at these `places`.
 async fn fetch_histories(places: &[String]) -> anyhow::Result<ReviewDecisions> {
-    let mut decisions = ReviewDecisions::default();
+    let losses = fetch_losses(places).await?;
+    let mut decisions = ReviewDecisions { losses, ..ReviewDecisions::default() };
     for place in places {
         let other = at(place)?;
         // The jobs come first, so that they name no round which the history lacks.
@@ -385,12 +404,21 @@ async fn fetch_histories(places: &[String]) -> anyhow::Result<ReviewDecisions> {
         decisions.jobs.merge(&jobs.unwrap_or_default());
         decisions.others.push(other.packed("/v1/history").await?);
         decisions.listed.append(&mut other.json("/v1/parties").await?);
-        let AuthorityInfo { name, .. } = other.json("/v1/authority").await?;
-        let report: Option<LossReport> = fetch_if_offered(&other, "/v1/authority/losses").await?;
-        let report = report.unwrap_or_default().to_clock(now_ms());
-        decisions.losses.push(LossSource { name, report });
     }
     Ok(decisions)
+}
+
+/// Returns what the authorities at these `places` may lack.
+async fn fetch_losses(places: &[String]) -> anyhow::Result<Vec<LossSource>> {
+    let mut sources = Vec::new();
+    for place in places {
+        let other = at(place)?;
+        let AuthorityInfo { name, .. } = other.json("/v1/authority").await?;
+        let report: Option<LossReport> = fetch_if_offered(&other, "/v1/authority/losses").await?;
+        let report = report.map(|report| report.to_clock(now_ms())).unwrap_or_default();
+        sources.push(LossSource { name, report });
+    }
+    Ok(sources)
 }
 
 /// Returns the privacy accounts of the other authorities at these `places`.

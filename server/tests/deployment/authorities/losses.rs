@@ -15,14 +15,19 @@ fn assert_refused(all: &mut Consortium, schemes: &[&str], reason: &str) {
     }
 }
 
-/// Restores an authority with the help of one other, and returns what its review says.
-fn restore(all: &mut Consortium, name: &str, source: &str) -> String {
+/// Restores an authority with the help of one other. Returns whether its review is complete and its accounts are open.
+fn restore(all: &mut Consortium, name: &str, source: &str) -> bool {
     all.recover(name);
+    complete_restore(all, name, source)
+}
+
+fn complete_restore(all: &mut Consortium, name: &str, source: &str) -> bool {
     let source = all.as_at(&[source]);
-    all.maintain(name, &format!("accounts{source}"));
-    let said = all.maintain(name, &format!("review{source}"));
+    let is_complete = all.maintain(name, &format!("review{source}")).contains(COMPLETE);
+    let accounts = all.world.attempt(&format!("authority accounts --store {name}{source}"));
+    assert_eq!(accounts.status.success(), is_complete, "{accounts:?}");
     all.start(name, "");
-    said
+    is_complete
 }
 
 /// Replaces all authorities with one whose operator accepts the loss of every earlier job.
@@ -53,14 +58,12 @@ fn change_each_authority(schemes: &[&str]) {
     }
 
     // An added authority cannot complete a review.
-    assert!(!restore(&mut all, "auth-1", "auth-0").contains(COMPLETE));
+    assert!(!restore(&mut all, "auth-1", "auth-0"));
     assert_refused(&mut all, schemes, "lacks earlier sums");
-    let source = all.as_at(&["auth-2"]);
     all.world.kill("auth-1");
-    assert_says(&all.maintain("auth-1", &format!("review{source}")), COMPLETE);
-    all.start("auth-1", "");
+    assert!(complete_restore(&mut all, "auth-1", "auth-2"));
     assert_refused(&mut all, schemes, GUARDED);
-    assert_says(&restore(&mut all, "auth-2", "auth-1"), COMPLETE);
+    assert!(restore(&mut all, "auth-2", "auth-1"));
     assert_refused(&mut all, schemes, GUARDED);
 
     // An added authority replaces another only as a successor.
@@ -105,8 +108,28 @@ fn a_source_that_has_lost_sums_itself_completes_no_review() {
     all.maintain("auth-2", "review --keep-parties --accept-forgotten-sums");
     all.maintain("auth-2", "accounts --in-full agg/operator.token");
     all.start("auth-2", "");
-    assert!(!restore(&mut all, "auth-1", "auth-2").contains(COMPLETE));
+    assert!(!restore(&mut all, "auth-1", "auth-2"));
     assert_refused(&mut all, &SOME_SCHEMES, "lacks earlier sums");
+}
+
+#[test]
+fn a_complete_review_opens_no_accounts_from_an_authority_that_came_later() {
+    let mut all = Consortium::deploy(test_program());
+    all.back_up("auth-1");
+    all.count("pad", &BANKS, Some(2.5)).unwrap();
+    all.found("auth-3");
+    all.change(&["auth-3"], &[]);
+    all.recover("auth-1");
+    let witness = all.as_at(&["auth-2"]);
+    assert_says(&all.maintain("auth-1", &format!("review{witness}")), COMPLETE);
+    let newcomer = all.as_at(&["auth-3"]);
+    assert_says(
+        &all.world.fail(&format!("authority accounts --store auth-1{newcomer}")),
+        "--in-full",
+    );
+    all.maintain("auth-1", &format!("accounts{newcomer} --in-full agg/operator.token"));
+    all.start("auth-1", "--max-epsilon 3 --any-data-set");
+    assert_says(&all.count("pad", &BANKS, Some(2.5)).unwrap_err(), "BUDGET_SPENT");
 }
 
 mod long {

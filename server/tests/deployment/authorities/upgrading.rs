@@ -1,6 +1,6 @@
 //! The jobs that version 0.8.0 gave to its first authority alone go on, and stay guarded. `make upgrade` runs this.
 
-use quorate_tests::testbed::wait_until;
+use quorate_tests::testbed::{text, wait_until};
 
 use super::assert_says;
 use super::consortium::{BANKS, Consortium};
@@ -104,4 +104,33 @@ fn a_recovery_by_another_version_excuses_no_later_loss_of_the_first_authority() 
     all.start("auth-2", "");
     all.count("elgamal", &BANKS[..3], None).unwrap();
     assert_says(&all.count("pad", &BANKS[..3], None).unwrap_err(), "NO_COMPANIONS");
+}
+
+#[test]
+#[ignore = "needs an earlier program: make upgrade"]
+fn a_review_of_the_first_authority_by_another_version_has_accepted_nothing() {
+    let mut all = deploy_earlier();
+    all.back_up("auth-1");
+    all.count("elgamal", &BANKS, None).unwrap();
+    all.recover("auth-1");
+    let source = all.as_at(&["auth-2"]);
+    assert_says(&all.maintain("auth-1", &format!("review{source}")), "the review is complete");
+    all.start("auth-1", "");
+    upgrade(&mut all);
+    let refusal = "authority auth-1 does not know";
+    assert_says(&all.count("elgamal", &BANKS[..3], None).unwrap_err(), refusal);
+    assert_says(&text(&all.world.attempt("doctor --store bank1").stdout), refusal);
+}
+
+#[test]
+#[ignore = "needs an earlier program: make upgrade"]
+fn a_backup_beside_an_aggregator_of_another_version_needs_an_acceptance() {
+    let mut all = deploy_earlier();
+    all.world.program = test_program().into();
+    all.restart("auth-1", "");
+    all.restart("auth-2", "");
+    all.back_up("auth-1");
+    all.recover("auth-1");
+    let source = all.as_at(&["auth-2"]);
+    assert_says(&all.maintain("auth-1", &format!("review{source}")), "--accept-forgotten-sums");
 }
