@@ -186,14 +186,14 @@ impl PartyCore {
         }
     }
 
-    /// Rejects a new job if the authorities have forgotten an earlier one. A scoring job of payments costs nothing.
-    pub(super) fn check_memories<'a>(&'a self, job: &'a Manifest) -> Compiled<'a, ()> {
-        Box::pin(async {
-            if job.scores_payments() {
-                return Ok(());
-            }
-            let closed =
-                if job.needs_companions() { ClosedHistory::Fails } else { ClosedHistory::Passes };
+    /// Fails if the authorities have forgotten an earlier job, unless the `new` one only scores payments, which costs nothing.
+    pub(super) fn check_memories<'a>(&'a self, new: Option<&'a Manifest>) -> Compiled<'a, ()> {
+        Box::pin(async move {
+            let closed = match new {
+                Some(job) if job.scores_payments() => return Ok(()),
+                Some(job) if job.needs_companions() => ClosedHistory::Fails,
+                _ => ClosedHistory::Passes,
+            };
             check_known_jobs(&self.store, &self.http, &self.trusted().authorities, closed).await
         })
     }

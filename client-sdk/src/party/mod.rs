@@ -104,7 +104,6 @@ use quorate_runtime::internal::PositionCounter;
 use tokio::sync::watch;
 
 use crate::api::{Hex32, JobStatus, MAX_JSON_BYTES, from_json};
-use crate::known_jobs::{ClosedHistory, check_known_jobs};
 use crate::learn::data::Table;
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
@@ -194,9 +193,7 @@ impl Party {
             PositionExchange { party, counter, http, url, waits: true }.compare(Vec::new()).await?;
         }
         reject_behind(&self.inner.store).await?;
-        let PartyCore { store, http, .. } = &*self.inner;
-        let authorities = &self.inner.trusted().authorities;
-        Box::pin(check_known_jobs(store, http, authorities, ClosedHistory::Passes)).await?;
+        self.inner.check_memories(None).await?;
         self.running_jobs_after(None, 1).await.map(drop)
     }
 

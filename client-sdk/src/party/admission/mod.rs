@@ -80,7 +80,7 @@ pub(super) async fn admit(
     package.verify()?;
     if !party.store.has_machine(&id.to_string()).await? {
         package.manifest.check_new()?;
-        party.check_memories(&package.manifest).await?;
+        party.check_memories(Some(&package.manifest)).await?;
     }
     let manifest = Arc::new(package.manifest.clone());
     Ok(AdmittedJob { id, manifest, package: Some(Arc::new(package)) })
