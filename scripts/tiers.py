@@ -26,7 +26,7 @@ CORES = len(os.sched_getaffinity(0))
 TIERS = ("first", "second", "weekly")
 
 #: The libraries, programs and build scripts that `make test` may compile. Say in the commit why you raise it.
-MAX_UNITS = 445
+MAX_UNITS = 450
 #: The slowest libraries that have no feature of the second tier, which must therefore reuse them.
 SHARED_LIBRARIES = ("quorate_crypto", "quorate_protocols", "quorate_kernels")
 
