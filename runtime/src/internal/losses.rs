@@ -35,7 +35,7 @@ pub struct LossReport {
     pub now_ms: u64,
     /// Whether it rejects jobs over tables, because its operator has yet to decide about missing sums.
     pub is_closed: bool,
-    /// The time from which it has every sum of the deployment.
+    /// The time from which it has every sum of the deployment. Until its first party enrols, that is now.
     pub knows_since_ms: u64,
     /// The time before which it has the sums of jobs with all authorities, but perhaps not their ids. Version 0.8.0 kept none in a
     /// recovery.
@@ -45,6 +45,12 @@ pub struct LossReport {
 }
 
 impl LossReport {
+    /// Returns whether a party has ever enrolled at the authority.
+    #[must_use]
+    pub const fn has_had_parties(&self) -> bool {
+        self.knows_since_ms < self.now_ms
+    }
+
     /// Converts the times to a clock that shows `now_ms`, so that no two clocks need agree.
     #[must_use]
     pub fn to_clock(mut self, now_ms: u64) -> Self {

@@ -412,7 +412,12 @@ pub async fn recover(
     note_first_location(store).await?;
     store.blobs().delete_all().await?;
     store.scrub().await?;
-    Ok(Renewed { parties: parties(store).await?, name, epoch: new.epoch, accounts_closed: true })
+    Ok(Renewed {
+        parties: count_parties(store).await?,
+        name,
+        epoch: new.epoch,
+        accounts_closed: true,
+    })
 }
 
 /// Makes an authority the successor of another. It then lacks what a recovered one lacks, so its accounts and its history are
@@ -446,7 +451,7 @@ pub async fn rotate(store: &Store, tenant: Option<Name>) -> anyhow::Result<Renew
     // Parties cannot follow an authority that is recovered from an earlier backup, so that backup no longer counts.
     let batch = batch.del_record(LAST_BACKUP, "");
     store.commit(batch.fact(fact(&name, "authority.rotated", new.epoch))).await?;
-    let (parties, accounts_closed) = (parties(store).await?, accounts_closed(store).await?);
+    let (parties, accounts_closed) = (count_parties(store).await?, accounts_closed(store).await?);
     Ok(Renewed { name, epoch: new.epoch, accounts_closed, parties })
 }
 
@@ -476,7 +481,7 @@ fn list_charges(books: &Books) -> impl Iterator<Item = (&Hash, &JobCharges)> {
     books.0.values().flatten()
 }
 
-async fn parties(store: &Store) -> anyhow::Result<usize> {
+pub(crate) async fn count_parties(store: &Store) -> anyhow::Result<usize> {
     Ok(store.list_keys(PARTY, "").await?.len())
 }
 

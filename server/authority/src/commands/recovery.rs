@@ -29,7 +29,7 @@ use super::DatabaseArgs;
 use crate::encrypted;
 use crate::losses::{HistoryGap, LossSource};
 use crate::recovery::{
-    AggregatorCharges, Renewed, become_successor, check_free_folder, find_uncharged,
+    AggregatorCharges, Renewed, become_successor, check_free_folder, count_parties, find_uncharged,
     identify_backup, most_charged, name_of, open_accounts, recover, replace_tls_root, rotate,
 };
 use crate::review::{ReviewDecisions, ReviewOutcome, check_source, load_inheritance, review};
@@ -337,7 +337,10 @@ async fn succeed(
 /// Fails if jobs since the backup may have spent what none of the `sources` has charged.
 async fn check_charges_known(store: &Store, sources: &[LossSource]) -> anyhow::Result<()> {
     let name = name_of(store).await?.context("this is not an authority's store")?;
-    let gap = HistoryGap::load_of_accounts(store).await?;
+    // A deployment that has no party yet has spent nothing.
+    let is_in_use = count_parties(store).await? > 0
+        || sources.iter().any(|source| source.report.has_had_parties());
+    let gap = HistoryGap::load_of_accounts(store).await?.filter(|_| is_in_use);
     if let Some(shortfall) = gap.and_then(|gap| gap.find_shortfall(&name, sources)) {
         bail!(
             "the accounts stay closed, because spent epsilon may be missing: {shortfall}; run `quorate authority accounts` \
