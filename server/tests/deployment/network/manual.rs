@@ -191,14 +191,14 @@ fn the_deployment_of_the_tutorial_hosts_every_protocol() {
         }
         let jobs = EVERY_PROTOCOL.replace("EXAMPLES", examples.to_str().unwrap());
         run_page(&world, &format!("{setup}\n```\n{jobs}"));
-        for (job, authorities) in [("trees", 2), ("alpha", 2), ("truex", 1)] {
+        for job in ["trees", "alpha", "truex"] {
             let read = |bank: &str| {
                 ModelFile::read(&world.path(bank).join(format!("{job}.json"))).unwrap()
             };
             assert_eq!(banks.map(|bank| read(bank).hash()), [read("bank-1").hash(); 3]);
             assert_eq!(
                 (read("bank-1").authorities.len(), read("bank-1").workload.is_sealed()),
-                (authorities, job == "trees")
+                (2, job == "trees")
             );
         }
         let read = |file: &str| std::fs::read_to_string(world.path("bank-4").join(file)).unwrap();
