@@ -14,6 +14,7 @@ use quorate_runtime::internal::joining::{KnownJobs, PIN, UnlistedJobs};
 use serde::de::DeserializeOwned;
 
 use self::verdict::{AuthorityMemory, Excuses, Forgotten, PastJob};
+use crate::api::{JobStatus, MAX_JSON_BYTES, from_json};
 use crate::clock::now_ms;
 use crate::host::Host;
 use crate::keys::{self, PinnedAuthority};
@@ -56,8 +57,12 @@ pub(crate) async fn list_past_jobs(store: &Store) -> Result<Vec<PastJob>, PartyE
         }
         let authorities = manifest.map(|manifest| manifest.authorities.clone()).unwrap_or_default();
         let has_one = authorities.len() == 1;
-        let uploads = store.count_rounds(&id, &["receipt.held"]).await?;
-        let opened = uploads.min(store.count_rounds(&id, &["result.accepted"]).await?);
+        let receipts = store.count_rounds(&id, &["receipt.held"]).await?;
+        let results = store.count_rounds(&id, &["result.accepted"]).await?;
+        // A crash can lose the last receipt, but not the entry into its round.
+        let entered = store.count_rounds(&id, &["round.entered"]).await?;
+        let uploads = if entered > results { entered } else { receipts };
+        let opened = receipts.min(results);
         let mut rounds = opened.max(store.count_rounds(&id, &ANSWERED).await?);
         if has_one {
             // The first authority answers before a bank adds its noise, and the others after it.
@@ -96,6 +101,7 @@ async fn list_joins(store: &Store) -> Result<Vec<(String, u64)>, PartyError> {
 pub(crate) async fn check_known_jobs(
     store: &Store,
     http: &Transport,
+    aggregator_url: &str,
     authorities: &[PinnedAuthority],
     closed: ClosedHistory,
 ) -> Result<(), PartyError> {
@@ -141,7 +147,11 @@ pub(crate) async fn check_known_jobs(
             }
         }
     }
-    let jobs = list_past_jobs(store).await?;
+    let mut jobs = list_past_jobs(store).await?;
+    for job in jobs.iter_mut().filter(|job| job.uploads > job.rounds) {
+        let opened = count_opened(http, aggregator_url, &job.id).await?;
+        job.rounds = job.rounds.max(job.uploads.min(opened));
+    }
     let inherited = inherited.unwrap_or_default();
     excuses.apply(&jobs, &inherited, &memories).map_err(describe)?;
     // Otherwise the next job checks again, because an operator has yet to decide or to upgrade.
@@ -149,6 +159,18 @@ pub(crate) async fn check_known_jobs(
         store.commit(Batch::new().put_record(PIN, CHECKED, encode(&(current, excuses)))).await?;
     }
     Ok(())
+}
+
+/// Returns how many rounds of a job the aggregator has opened, or 0 if it has deleted the job. No authority of the job may be left
+/// to say so.
+async fn count_opened(http: &Transport, aggregator_url: &str, job: &str) -> Result<u64, CallError> {
+    let peer = "the aggregator";
+    let ask = Ask::get(format!("{aggregator_url}/v1/jobs/{job}"));
+    let status: JobStatus = match http.insist(peer, &ask, MAX_JSON_BYTES).await {
+        Err(CallError::Refused { .. }) => return Ok(0),
+        answer => from_json(&answer?).map_err(|why| CallError::bad_answer(peer, &why))?,
+    };
+    Ok(status.opened.into())
 }
 
 fn describe(forgotten: Forgotten) -> PartyError {

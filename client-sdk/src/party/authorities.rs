@@ -23,6 +23,7 @@ pub(super) struct Meeting<'a> {
     pub(super) store: &'a Store,
     pub(super) http: &'a Transport,
     pub(super) party: &'a Name,
+    pub(super) aggregator_url: &'a str,
     /// The aggregator's tenant.
     pub(super) tenant: &'a Name,
     /// Whether the aggregator takes headers with an extension.
@@ -79,7 +80,8 @@ impl Meeting<'_> {
         let (keys, _) = keys::enrol(store, http, party, &authorities).await?;
         // After a mere recovery, only new jobs wait for the check, so that running jobs and kept models go on.
         if has_retired_any(store).await? {
-            check_known_jobs(store, http, &authorities, ClosedHistory::Passes).await?;
+            check_known_jobs(store, http, self.aggregator_url, &authorities, ClosedHistory::Passes)
+                .await?;
         }
         Ok(Enrolment { keys, authorities, contact: Contact::Made { marks_small_changes }, clocks })
     }
@@ -164,6 +166,7 @@ impl PartyCore {
                 store: &self.store,
                 http: &self.http,
                 party: &self.name,
+                aggregator_url: &self.aggregator_url,
                 tenant: &self.tenant,
                 needs_extensions: self.takes_extensions(),
             };
@@ -194,7 +197,9 @@ impl PartyCore {
                 Some(job) if job.needs_companions() => ClosedHistory::Fails,
                 _ => ClosedHistory::Passes,
             };
-            check_known_jobs(&self.store, &self.http, &self.trusted().authorities, closed).await
+            let authorities = &self.trusted().authorities;
+            check_known_jobs(&self.store, &self.http, &self.aggregator_url, authorities, closed)
+                .await
         })
     }
 }

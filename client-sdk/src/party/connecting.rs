@@ -138,6 +138,7 @@ impl PartySettings {
             store: &store,
             http: &http,
             party: &config.name,
+            aggregator_url: &aggregator_url,
             tenant: &aggregator.tenant,
             needs_extensions: accepts.takes_extensions(),
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use quorate_tests::testbed::{Testbed, text};
+use quorate_tests::testbed::{Testbed, text, wait_until};
 use serde_json::Value;
 
 use crate::test_program;
@@ -169,6 +169,13 @@ impl Consortium {
             &self.world.run(&format!("job --json show {job} --token analyst.token")),
         )
         .unwrap()
+    }
+
+    /// Waits until the list under this `key` of a job's status has the `party`.
+    pub(super) fn await_listed(&self, job: &str, key: &str, party: &str) {
+        wait_until(&format!("{party} to have {key}"), || {
+            self.show(job)[key].to_string().contains(party)
+        });
     }
 
     /// Starts a party on its file `NAME-{table}.csv`.

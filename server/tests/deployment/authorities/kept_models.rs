@@ -1,7 +1,5 @@
 //! Maintenance names the models that it ends, and a bank keeps a model that it has paid for.
 
-use quorate_tests::testbed::wait_until;
-
 use super::assert_says;
 use super::consortium::{BANKS, Consortium};
 use crate::test_program;
@@ -57,15 +55,13 @@ fn a_restarted_bank_gets_its_verified_result_although_an_authority_is_lost_or_re
                [privacy]\ndata_set = 'd'\nepsilon = 1.0";
     all.world.write("job.toml", job);
     let job = all.create("job.toml").unwrap();
-    let lists =
-        |all: &Consortium, key: &str, bank: &str| all.show(&job)[key].to_string().contains(bank);
     // The only round stays open while bank3 is paused.
     all.join("bank3", &job, "amounts", "");
-    wait_until("bank3 to join", || lists(&all, "joined", "bank3"));
+    all.await_listed(&job, "joined", "bank3");
     all.world.signal("bank3", "-STOP");
     BANKS[..2].iter().for_each(|bank| all.join(bank, &job, "amounts", ""));
     for bank in &BANKS[..2] {
-        wait_until("the upload", || lists(&all, "submitted", bank));
+        all.await_listed(&job, "submitted", bank);
         all.world.kill(bank);
     }
     all.world.signal("bank3", "-CONT");

@@ -1,5 +1,7 @@
 //! No restore, replacement or addition of an authority lets a second sum reveal one bank.
 
+use quorate_tests::testbed::wait_until;
+
 use super::consortium::{BANKS, Consortium};
 use super::{SOME_SCHEMES, assert_says};
 use crate::test_program;
@@ -130,6 +132,29 @@ fn a_complete_review_opens_no_accounts_from_an_authority_that_came_later() {
     all.maintain("auth-1", &format!("accounts{newcomer} --in-full agg/operator.token"));
     all.start("auth-1", "--max-epsilon 3 --any-data-set");
     assert_says(&all.count("pad", &BANKS, Some(2.5)).unwrap_err(), "BUDGET_SPENT");
+}
+
+#[test]
+fn a_successor_must_know_a_sum_whose_result_the_parties_have_not_fetched() {
+    let mut all = Consortium::deploy(test_program());
+    let job = "format = 2\ntitle = 'h'\nmax_parties = 4\nquorum = 4\n[histogram]\ncolumn = 'amount'\nedges = [500]\nmax_rows = 1000";
+    all.world.write("job.toml", job);
+    let job = all.create("job.toml").unwrap();
+    // The only round stays open while one party is paused.
+    all.join("network", &job, "amounts", "--data-set pad");
+    all.await_listed(&job, "joined", "network");
+    all.world.signal("network", "-STOP");
+    all.found("auth-3");
+    all.succeed("auth-3", &["auth-1"]);
+    BANKS[..3].iter().for_each(|bank| all.join(bank, &job, "amounts", "--data-set pad"));
+    for bank in &BANKS[..3] {
+        wait_until("the receipt", || all.world.log(bank).contains("receipt checked"));
+        all.world.kill(bank);
+    }
+    all.world.signal("network", "-CONT");
+    all.world.ends("network");
+    all.change(&["auth-3"], &["auth-1", "auth-2"]);
+    assert_refused(&mut all, &["pad"], "authority auth-3 does not know");
 }
 
 mod long {
