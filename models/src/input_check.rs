@@ -2,7 +2,7 @@
 
 use quorate_protocols::workload::{Column, ColumnPart, Schema};
 
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::data::{ColumnReader, UnusableValues};
 use crate::learn::units::{doubt_reaches, is_mostly_lost};
 use crate::remark::Remark;

@@ -4,6 +4,7 @@
 
 mod cores;
 mod draw;
+mod error;
 mod input_check;
 #[doc(hidden)]
 pub mod internal;

@@ -9,7 +9,7 @@ use quorate_protocols::wire::encode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 #[derive(Deserialize)]
 struct FileKeys {

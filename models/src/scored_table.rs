@@ -1,17 +1,22 @@
 //! Scores a table, chooses its alerts and explains them, for the program and for Python.
 
+use quorate_protocols::workload::{ColumnPart, Workload};
+
+use crate::error::LearnError;
 use crate::input_check::InputCheck;
-use crate::learn::LearnError;
-use crate::learn::boost::OwnCovers;
-use crate::learn::data::Dataset;
+use crate::learn::boost::{Ensemble, OwnCovers};
+use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::learn::reasons::Reasons;
 use crate::learn::threshold::AlertChoice;
-use crate::learn::units::doubt_signs;
+use crate::learn::units::LEAST_ROWS;
 use crate::schema_file::SchemaDocument;
 use crate::scoring::RowsToScore;
 use crate::table::{OwnColumns, ReadOptions, Table, TableOrigin};
+
+/// How far the share of negative values may exceed that of negative bins.
+const MOST_RISE: f64 = 0.5;
 
 /// A table to score, and how to read it.
 pub struct ScoringInput<'a> {
@@ -145,4 +150,33 @@ pub fn count_alerts(choice: AlertChoice, rows: usize) -> usize {
         AlertChoice::Share(share) => (share * rows as f64).ceil() as usize,
         AlertChoice::Score(_) | AlertChoice::Precision(_) => rows,
     }
+}
+
+/// Returns each column that is far more often negative than the bins of boosted trees suggest, with a sentence.
+fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<(UnusableValues, String)> {
+    let (Workload::Boost(spec), Some(boost)) = (&model.workload, model.state.boost()) else {
+        return Vec::new();
+    };
+    let data = data.keep_inputs(&spec.schema);
+    let numbers = spec.schema.inputs().filter_map(|column| match column.kind.parts().next()? {
+        ColumnPart::Number { offset, .. } => Some((&column.name, offset)),
+        ColumnPart::Levels(_) => None,
+    });
+    let (trees, width) = (Ensemble::new(spec, boost), data.numeric.len() / data.rows.max(1));
+    let doubt = |(at, ((name, offset), usual)): (usize, ((&String, f64), f64))| {
+        let negative =
+            data.numeric.iter().skip(at).step_by(width.max(1)).filter(|u| **u < 0.0).count();
+        let is_odd =
+            data.rows >= LEAST_ROWS && negative as f64 / data.rows as f64 > usual + MOST_RISE;
+        (offset == 0.0 && is_odd).then(|| {
+            let loss = UnusableValues { column: name.clone(), rows: data.rows, clipped: negative, ..UnusableValues::default() };
+            let warning = format!(
+                "column {name}: {negative} of {} values are negative, unlike those of the training. If your file uses the \
+                 opposite sign, declare it in your schema file (`units`)",
+                data.rows
+            );
+            (loss, warning)
+        })
+    };
+    numbers.zip(trees.list_low_shares()).enumerate().filter_map(doubt).collect()
 }

@@ -2,8 +2,8 @@
 
 use quorate_protocols::workload::Schema;
 
+use crate::error::LearnError;
 use crate::input_check::InputCheck;
-use crate::learn::LearnError;
 use crate::learn::data::{Dataset, UnusableValues};
 pub use crate::learn::units::MOST_LOST;
 use crate::learn::units::find_reaches;

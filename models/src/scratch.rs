@@ -16,7 +16,7 @@ use chacha20::ChaCha12;
 use chacha20::cipher::{KeyIvInit as _, StreamCipher as _};
 use zeroize::Zeroizing;
 
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Keeps pieces of bytes in a temporary file, or in memory if there is no file or it is full.
 #[derive(Default)]

@@ -12,24 +12,14 @@ use quorate_protocols::internal::CountNoise;
 use quorate_protocols::payload::{LOSS_BITS, OpenedSum, PayloadKind};
 use quorate_protocols::sealed::{TABLE_CELLS, remove_noise};
 use quorate_protocols::workload::{
-    BoostSpec, BoostStep, Buckets, FINE_LIMIT, RealTarget, SCORE_BINS, SCORE_LIMIT, Schema,
-    Workload,
+    BoostStep, Buckets, FINE_LIMIT, RealTarget, SCORE_BINS, SCORE_LIMIT, Schema, Workload,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::data::Dataset;
 use super::error_table::estimate_rmse;
-use super::roles::find_date_column;
 pub use super::train::held_out::{counts, split};
-use crate::legacy::validation::ValidationRule;
-
-/// Returns whether a job chooses its validation rows by the earlier rule, which numbers equal rows.
-pub(super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
-    spec.held_out_permille > 0
-        && find_date_column(&spec.schema).is_none()
-        && ValidationRule::of_trees(spec) == ValidationRule::ByPosition
-}
 
 /// Returns for each row whether it is a validation row. Rows with equal values are on the same side, whatever their labels.
 ///

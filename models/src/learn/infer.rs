@@ -12,7 +12,6 @@ use quorate_protocols::workload::{
 };
 
 use super::LearnError;
-use super::export::find_unexported_spelling;
 use super::far_codes::pull_in_codes;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, names_groups, reason, without_identifiers};
@@ -20,6 +19,7 @@ use super::positive::choose_positive;
 use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, into_texts,
 };
+use crate::table::usual_spellings::find_unexported_spelling;
 use crate::table::{
     Cell, CellValue, ColumnNumbers, DeclaredType, LevelIndex, SECONDS_SUFFIX, Table, TimePart,
     canonical, folded, is_missing, name_key, natural_order, one_line, shorten_number,

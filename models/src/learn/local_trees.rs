@@ -2,7 +2,7 @@
 
 use quorate_protocols::model::{ModelState, SCORE_BITS};
 use quorate_protocols::workload::{
-    BoostSpec, Column, DEFAULT_CODE, MIN_TABLE_ROWS, RealTarget, Schema,
+    BoostSpec, Column, DEFAULT_CODE, MIN_TABLE_ROWS, RealTarget, Schema, Workload,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -163,4 +163,23 @@ impl LocalTrees {
     pub(crate) fn convert_to_xgboost(&self) -> Result<XgboostFile, LearnError> {
         convert_to_xgboost(&self.spec, trees(&self.state)?, None)
     }
+}
+
+/// Returns the training of a party on its own, with the settings of a joint model.
+pub(super) fn make_own_training(
+    workload: &Workload,
+    state: &ModelState,
+) -> Result<Workload, LearnError> {
+    let Workload::Boost(spec) = workload else {
+        return Ok(workload
+            .train()
+            .map_or_else(|| workload.clone(), |spec| Workload::Train(spec.clone())));
+    };
+    // As many trees as the joint model has, which may have ended early.
+    let grown = super::boost::trees(state)?.chosen(spec).len() / spec.outputs();
+    let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
+    let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
+    // A party on its own needs no sealing, and would search all thresholds.
+    let own = if own.is_private() { own.with_exact_defaults() } else { own };
+    Ok(Workload::Boost(if own.is_sealed() { own.into_exact() } else { own }))
 }

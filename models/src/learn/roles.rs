@@ -11,11 +11,14 @@
 
 use std::borrow::Cow;
 
-use quorate_protocols::workload::{Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema};
+use quorate_protocols::workload::{
+    BoostSpec, Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema,
+};
 
 use super::LearnError;
 use super::blocks::BlockView;
 use super::data::{Dataset, NOT_COUNTED};
+use crate::legacy::validation::ValidationRule;
 use crate::table::{Table, TimePart, meaning, name_key};
 
 /// Fractional bits of a weight.
@@ -76,7 +79,7 @@ impl Dataset {
     }
 
     /// Returns the rows without the values of roles.
-    pub(super) fn keep_inputs(&self, schema: &Schema) -> Cow<'_, Self> {
+    pub(crate) fn keep_inputs(&self, schema: &Schema) -> Cow<'_, Self> {
         let roles = list_roles(schema);
         let numbers: Vec<usize> = (0..roles.len()).filter(|at| roles[*at].is_none()).collect();
         if numbers.len() == roles.len() {
@@ -235,4 +238,11 @@ pub(super) fn round_to_rows(cells: &mut [i64]) {
     for (cell, number) in cells.iter_mut().zip(0..) {
         *cell = (*cell + (ONE_ROW / 2 + number * STEP) % ONE_ROW) >> WEIGHT_BITS;
     }
+}
+
+/// Returns whether a job chooses its validation rows by the earlier rule, which numbers equal rows.
+pub(super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
+    spec.held_out_permille > 0
+        && find_date_column(&spec.schema).is_none()
+        && ValidationRule::of_trees(spec) == ValidationRule::ByPosition
 }

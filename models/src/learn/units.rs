@@ -1,26 +1,24 @@
 //! Columns whose numbers are so small beside those of the other parties, or of the training, that their unit may be another one.
 //! Numbers that are too large show anyway, because they are clipped.
 
-use quorate_protocols::workload::{ColumnPart, Schema, Workload};
+use quorate_protocols::workload::{ColumnPart, Schema};
 
-use super::boost::Ensemble;
 use super::data::Dataset;
 use super::data::UnusableValues;
-use super::model_file::ModelFile;
 use crate::remark::{Remark, RemarkKind};
-use crate::schema_file::agreement::FEW_LEVELS;
 
 /// The share of a column's values that may be clipped or unknown to the schema before its owner is asked about other
 /// units and texts.
 pub const MOST_LOST: f64 = 0.5;
 
+/// Levels up to which spellings are compared. Among more, every party has some of its own.
+pub(crate) const FEW_LEVELS: usize = 24;
+
 /// Fewer rows may all be small by chance.
-const LEAST_ROWS: usize = 100;
+pub(crate) const LEAST_ROWS: usize = 100;
 /// Share of the declared range that the largest number of so many rows reaches, unless the unit is another one. The range is the
 /// power of two above the largest number that the parties had.
 const LEAST_REACH: f64 = 0.01;
-/// How far the share of negative values may exceed that of negative bins.
-const MOST_RISE: f64 = 0.5;
 
 /// Returns the largest magnitude in each numeric column.
 pub(crate) fn find_reaches(data: &Dataset) -> Vec<f64> {
@@ -52,35 +50,6 @@ pub(crate) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> 
     let what = "all numbers are below a hundredth of the largest values that the model expects. If \
                 your file uses a different unit, declare it in your schema file (`units`)";
     small.map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, what)).collect()
-}
-
-/// Returns each column that is far more often negative than the bins of boosted trees suggest, with a sentence.
-pub(crate) fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<(UnusableValues, String)> {
-    let (Workload::Boost(spec), Some(boost)) = (&model.workload, model.state.boost()) else {
-        return Vec::new();
-    };
-    let data = data.keep_inputs(&spec.schema);
-    let numbers = spec.schema.inputs().filter_map(|column| match column.kind.parts().next()? {
-        ColumnPart::Number { offset, .. } => Some((&column.name, offset)),
-        ColumnPart::Levels(_) => None,
-    });
-    let (trees, width) = (Ensemble::new(spec, boost), data.numeric.len() / data.rows.max(1));
-    let doubt = |(at, ((name, offset), usual)): (usize, ((&String, f64), f64))| {
-        let negative =
-            data.numeric.iter().skip(at).step_by(width.max(1)).filter(|u| **u < 0.0).count();
-        let is_odd =
-            data.rows >= LEAST_ROWS && negative as f64 / data.rows as f64 > usual + MOST_RISE;
-        (offset == 0.0 && is_odd).then(|| {
-            let loss = UnusableValues { column: name.clone(), rows: data.rows, clipped: negative, ..UnusableValues::default() };
-            let warning = format!(
-                "column {name}: {negative} of {} values are negative, unlike those of the training. If your file uses the \
-                 opposite sign, declare it in your schema file (`units`)",
-                data.rows
-            );
-            (loss, warning)
-        })
-    };
-    numbers.zip(trees.list_low_shares()).enumerate().filter_map(doubt).collect()
 }
 
 /// Returns whether a column has lost so many values that its units or spellings are probably wrong.

@@ -4,16 +4,15 @@ use quorate_protocols::workload::{Column, ColumnKind, Quantity};
 use serde::{Deserialize, Serialize};
 
 use super::{MonthFinding, Severity};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::words::figure;
+use crate::schema_file::describe::{LEAST_VALUES, bound_median};
 use crate::table::{CellValue, LevelIndex, Table};
 
 /// Rises in the share of missing or unusable values that are unusual, and that stop a month.
 const RISES: [f64; 2] = [0.1, 0.3];
 /// The same for the ratio of medians, beyond what chance explains.
 const RATIOS: [f64; 2] = [1.5, 5.0];
-/// Values below which a share or a median is chance.
-const LEAST_VALUES: usize = 30;
 
 /// A column in one month.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -80,15 +79,6 @@ pub(super) fn describe_column(
         }
     };
     Ok(groups.iter().map(describe).collect())
-}
-
-/// Returns the values that lie three standard errors below and above the median, unless there are few.
-pub(crate) fn bound_median(values: &mut [f64]) -> Option<[f64; 2]> {
-    let (middle, reach) = (values.len() / 2, (9 * values.len() / 4).isqrt());
-    (values.len() >= LEAST_VALUES).then(|| {
-        [middle - reach, middle + reach]
-            .map(|at| *values.select_nth_unstable_by(at, f64::total_cmp).1)
-    })
 }
 
 fn show_share(share: f64) -> String {

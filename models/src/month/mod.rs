@@ -46,7 +46,7 @@ use chrono::{Datelike as _, NaiveDate};
 use quorate_protocols::workload::{Column, ColumnKind, Schema};
 use serde::{Deserialize, Serialize};
 
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::model_file::ModelFile;
 use crate::schema_file::SchemaDocument;
 use crate::table::Table;

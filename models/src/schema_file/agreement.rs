@@ -14,6 +14,7 @@ use quorate_protocols::workload::{
 
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
 use crate::learn::identifiers::IdentifierKind;
+use crate::learn::units::FEW_LEVELS;
 use crate::learn::words::key;
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::table::{TimePart, folded, meaning, name_key, natural_order};
@@ -21,9 +22,6 @@ use crate::table::{TimePart, folded, meaning, name_key, natural_order};
 /// Levels up to which a category of a party may be one of the others in other words, such as `M`
 /// and `F`.
 const MOST_TRANSLATED: usize = 4;
-
-/// Levels up to which spellings are compared. Among more, every party has some of its own.
-pub(crate) const FEW_LEVELS: usize = 24;
 
 /// Texts of a list that a message shows.
 const MOST_SHOWN: usize = 6;

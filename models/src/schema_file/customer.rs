@@ -3,7 +3,7 @@
 use quorate_protocols::workload::Workload;
 
 use super::SchemaDocument;
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::table::{Table, TimePart, name_key};
 
 impl SchemaDocument {

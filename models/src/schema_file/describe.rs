@@ -9,12 +9,11 @@ use quorate_protocols::internal::{Clock, ColumnTraits};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS};
 
 use super::{PartySchema, SchemaDocument};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::infer::{
     Hints, INFERRED_CLASSES, LeftOut, SENT_CLASS_ROWS, SENT_LEVEL_ROWS, describe_unlabelled,
     find_sent_range, infer_sent_columns, into_released, list_numbers,
 };
-use crate::month::columns::bound_median;
 use crate::remark::{InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind};
 use crate::table::{DeclaredType, Table, number};
 
@@ -22,6 +21,8 @@ use crate::table::{DeclaredType, Table, number};
 const FEW_CLASSES: usize = 10;
 /// Largest ratio of the bounds of a median that a file states as typical.
 const MOST_SPREAD: f64 = 4.0;
+/// Values below which a share or a median is chance.
+pub(crate) const LEAST_VALUES: usize = 30;
 
 impl SchemaDocument {
     /// As [`PartySchema::infer_keeping`], but the target may be a number, unless `hints` call it
@@ -177,4 +178,13 @@ fn find_traits(table: &Table, column: &Column) -> Result<ColumnTraits, LearnErro
         format!("{median:.0e}").parse().ok().filter(|size: &f64| size.is_normal())
     });
     Ok(ColumnTraits { starts_at_0, typical: typical.flatten(), clock: None })
+}
+
+/// Returns the values that lie three standard errors below and above the median, unless there are few.
+pub(crate) fn bound_median(values: &mut [f64]) -> Option<[f64; 2]> {
+    let (middle, reach) = (values.len() / 2, (9 * values.len() / 4).isqrt());
+    (values.len() >= LEAST_VALUES).then(|| {
+        [middle - reach, middle + reach]
+            .map(|at| *values.select_nth_unstable_by(at, f64::total_cmp).1)
+    })
 }

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::agreement::OPEN;
 use super::keys::SchemaKeys;
 use super::{PartySchema, lacks_levels, read_text};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::roles::{find_aimed_role, keeps_weight};
 use crate::learn::words::key;
 use crate::table::keys::KeyRule;

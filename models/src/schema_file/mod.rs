@@ -24,7 +24,7 @@ use quorate_protocols::internal::{self, LONGEST_LINE, decode_text, power_above};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS, Schema};
 use serde::{Deserialize, Serialize};
 
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::infer::{
     Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
 };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::SchemaDocument;
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::data::UnusableValues;
 use crate::learn::words::key;
 use crate::table::{CellValue, ReadOptions, Table, TableOrigin, name_key};

@@ -7,7 +7,7 @@ use quorate_protocols::workload::{Column, Schema};
 use serde::{Deserialize, Serialize};
 
 use super::{AgreedSchema, Conflict, PartySchema, agree_on};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::learn::data::{Hints, LeftOut};
 use crate::learn::positive::choose_positive;
 use crate::table::{OwnColumns, Table};

@@ -17,7 +17,7 @@ use super::{
     Cell, DeclaredType, FileFault, ReadOptions, Reading, RowLines, Table, TableOrigin, name_key,
     one_line,
 };
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// How many bytes of text, or cells, one byte of a file may stand for. Sorted columns shrink far more than text does.
 const RATIO: u64 = 2000;

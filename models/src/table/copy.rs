@@ -10,7 +10,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::column::{Cell, CellStore};
 use super::{ReadOptions, Table, TableColumn, name_key};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Share of a table's rows from which on shared rows are reported.
 const MANY_SHARED: f64 = 0.1;

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::column::MAX_CELL;
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// What is wrong with a file, at a line if there is one.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use super::column::CellStore;
 use super::month_filter::MonthFilter;
 use super::{OwnColumns, ReadOptions, Table, TableColumn, TimePart, name_key};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Cells beyond which a party does not keep a table in memory: 32 MiB of numbers.
 pub(crate) const LARGE_TABLE_CELLS: usize = 1 << 22;

@@ -66,6 +66,7 @@ pub(crate) mod spelling;
 mod tests;
 mod text;
 pub(crate) mod time_parts;
+pub(crate) mod usual_spellings;
 mod vectors;
 pub(crate) mod window;
 pub(crate) mod words;
@@ -109,7 +110,7 @@ use lazy::LazyStore;
 use month_filter::MonthFilter;
 use numbers::{AmbiguousNumbers, Style};
 
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Ends the name of the column that is derived from a column of durations.
 pub(crate) const SECONDS_SUFFIX: &str = ".seconds";

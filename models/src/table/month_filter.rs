@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::window::Month;
 use super::{Cell, DateOrder, ReadOptions, RowLines, Table, dates, shown};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// A column with no date in so many first rows dates no rows.
 const PROBED_ROWS: usize = 64;

@@ -14,7 +14,7 @@ use super::workbook;
 use super::{Cell, FileFault, ReadOptions, Table, file_name, text};
 #[cfg(feature = "parquet")]
 use super::{arrow_files, batches};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Returns the kind of each part. Texts and files with types do not mix, and a workbook has no
 /// parts.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::{ReadOptions, Reading, Table};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 type Make = dyn Fn(&ReadOptions) -> Result<Table, LearnError> + Send + Sync;
 

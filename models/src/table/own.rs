@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::column::CellStore;
 use super::words::{meaning, name_key};
 use super::{Cell, Table, shown};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// What a party's file calls otherwise than the job; it lies in the party's own schema file, and the data stay
 /// untouched.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::month_filter::MonthFilter;
 use super::{DateOrder, Decimal, OwnColumns, ReadOptions, Reading, Table, TableOrigin, TimeZone};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Receives the answer of one shard.
 pub type AnswerVisitor<'a> = dyn FnMut(&[u8]) -> Result<(), LearnError> + 'a;

@@ -11,7 +11,7 @@ use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
 
 use super::column::CellStore;
 use super::{Cell, Dates, OwnColumns, Stamp, Table, TableColumn, dates, name_key};
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::remark::{Remark, RemarkKind, into_texts};
 
 /// The cell that is stored for an unreadable timestamp. It is neither a number nor a missing value.

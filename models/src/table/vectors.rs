@@ -15,7 +15,7 @@ use super::rows::{MAX_ROW, RowReader, separated_utf8};
 use super::{
     FileFault, HeaderIndex, ReadOptions, column, file_name, name_key, number, whole_digits,
 };
-use crate::learn::LearnError;
+use crate::error::LearnError;
 use crate::numbers::VectorDigest;
 use crate::values::{EncodedVector, Unfit, VectorValues};
 

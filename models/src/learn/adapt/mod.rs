@@ -20,19 +20,18 @@ use quorate_protocols::json::Hex32;
 use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, ColumnPart, DEFAULT_CODE, Schema, Workload,
 };
-use serde::{Deserialize, Serialize};
 
 use self::candidates::{Measured, Trainer};
 pub use self::monthly::{ChosenModel, MonthlyModels};
 pub use self::report::AdaptReport;
-use self::report::{Candidate, Seen};
+use self::report::Seen;
 use super::LearnError;
 use super::boost::{Ensemble, list_held_out, trees};
 use super::choice::later_rows::{OwnSplit, RowKeys};
 use super::choice::trial::evaluate;
 use super::data::{Dataset, Hints, UnusableValues};
 use super::fit::Fitted;
-use super::model_document::{ModelDocument, Provenance};
+use super::model_document::{Adaptation, Candidate, ModelDocument, Provenance};
 use super::model_file::{FORMAT, ModelFile, leanings};
 use super::units::is_mostly_lost;
 use crate::remark::{OmittedColumn, Remark, RemarkKind};
@@ -47,18 +46,6 @@ const LEAST_ROWS: usize = 10;
 
 const SEEN_ROWS: &str = "if the joint model was trained on this table, it has seen validation rows, and the figures favour \
     it; for a fair comparison, give later rows for the validation";
-
-/// Where an adapted model comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Adaptation {
-    /// The job that trained the joint model.
-    pub job: Hex32,
-    /// The hash of the joint model.
-    pub model: Hex32,
-    /// The candidate that the file holds.
-    pub kept: Candidate,
-}
 
 /// The tables of an adaptation, and how to read them.
 pub struct AdaptInput {

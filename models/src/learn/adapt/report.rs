@@ -4,31 +4,15 @@ use std::fmt;
 
 use quorate_protocols::text::Clean;
 use quorate_protocols::workload::{BoostSpec, Workload};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::super::LearnError;
 use super::super::choice::regression::is_significant;
 use super::super::compare::{ModelQuality, measure_rmse};
 use super::super::data::Dataset;
+use super::super::model_document::Candidate;
 use super::candidates::Measured;
 use super::{Contest, count_cases};
-
-/// A way to use a joint model beside a party's own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Candidate {
-    /// The joint model as it is.
-    Joint,
-    /// Trees on the party's own table.
-    Own,
-    /// The mean of these two, in log-odds.
-    Average,
-    /// Own trees that start from the joint model's log-odds.
-    Stacked,
-    /// The model that is in use.
-    Old,
-}
 
 /// Whether the joint model has seen the validation rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,22 +23,6 @@ pub(super) enum Seen {
     /// Last month's joint model stands in for it, and has not.
     StandInNot,
     Perhaps,
-}
-
-impl Candidate {
-    const ALL: [Self; 4] = [Self::Joint, Self::Own, Self::Average, Self::Stacked];
-}
-
-impl fmt::Display for Candidate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::Joint => "the joint model",
-            Self::Own => "your own trees",
-            Self::Average => "the average of both",
-            Self::Stacked => "your trees on top of the joint model",
-            Self::Old => "the model in use",
-        })
-    }
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]

@@ -10,7 +10,7 @@ use super::{BinnedRows, SLOPE_UNIT, leanings};
 
 /// Trees, with the [places](Buckets::place) at which the bins of each number begin.
 #[derive(Clone)]
-pub(in super::super) struct Ensemble {
+pub(crate) struct Ensemble {
     cuts: Vec<Vec<u32>>,
     base: i64,
     trees: Vec<BoostTree>,
@@ -24,7 +24,7 @@ fn list_numbers(spec: &BoostSpec) -> Vec<Option<usize>> {
 
 impl Ensemble {
     /// Returns the trees that score rows.
-    pub(in super::super) fn new(spec: &BoostSpec, boost: &Boost) -> Self {
+    pub(crate) fn new(spec: &BoostSpec, boost: &Boost) -> Self {
         let to_place = |cut: &u32| match TreeRules::of(spec).binning {
             Binning::Coarse => Buckets::first_place(*cut as usize),
             _ => *cut,
@@ -109,7 +109,7 @@ impl Ensemble {
     }
 
     /// Returns for each number the share of its bins that lie below the centre of its range.
-    pub(in super::super) fn list_low_shares(&self) -> impl Iterator<Item = f64> {
+    pub(crate) fn list_low_shares(&self) -> impl Iterator<Item = f64> {
         let share = |cuts: &Vec<u32>| {
             cuts.partition_point(|cut| *cut < Buckets::place(0.0)) as f64 / cuts.len() as f64
         };

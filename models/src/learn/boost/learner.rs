@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::super::LearnError;
 use super::super::blocks::{BlockSource, RowBlocks};
-use super::super::compare::make_own_training;
 use super::super::data::Dataset;
 use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
@@ -25,6 +24,7 @@ use super::{
     BinnedRows, Booster, feature_names, features, importance, leanings, split, to_xgboost, trees,
     xgboost_names,
 };
+use crate::learn::local_trees::make_own_training;
 use crate::table::TimePart;
 
 /// Returns inputs with these names; `about` says of each place what the input holds, and how a missing value is written.

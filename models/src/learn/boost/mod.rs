@@ -40,7 +40,7 @@ pub use booster::Booster;
 #[doc(hidden)]
 pub use covers::OwnCovers;
 pub(super) use covers::count_leaf_rows;
-pub(super) use ensemble::Ensemble;
+pub(crate) use ensemble::Ensemble;
 pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 #[doc(hidden)]

@@ -21,7 +21,8 @@ use serde::Serialize;
 
 use super::LearnError;
 use crate::table::TimePart;
-pub(super) use columns::{edge_where, find_unexported_spelling, portable_columns};
+use crate::table::usual_spellings::TextLevels;
+pub(super) use columns::{edge_where, portable_columns};
 
 /// A format that other systems read models in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -117,19 +118,6 @@ pub(super) enum Holds {
     Date,
     /// A text, of which the number of its level counts.
     Text(TextLevels),
-}
-
-/// The levels of a column of texts.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct TextLevels {
-    /// Texts and the number of their level. Several spellings may have the same level.
-    pub(super) spellings: Vec<(String, u32)>,
-    /// Further spellings of levels that are numbers, such as `01` and `1.50`. SQL compares these by value instead.
-    pub(super) padded: Vec<(String, u32)>,
-    /// The number of a missing text.
-    pub(super) missing: u32,
-    /// The number of all other texts.
-    pub(super) other: u32,
 }
 
 /// A number that is computed of one column.

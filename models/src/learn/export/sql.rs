@@ -6,11 +6,11 @@
 use chrono::NaiveDate;
 
 use super::super::LearnError;
-use super::columns::{LONGEST_NUMBER, parse_shortest};
 use super::{
     DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
     Test, TextLevels, TreeDecision,
 };
+use crate::table::usual_spellings::{LONGEST_NUMBER, parse_shortest};
 use crate::table::{GAP_WORDS, LONGEST_SCIENTIFIC, list_missing_marks, one_line};
 
 /// Largest number whose exponential a double holds with room to spare.

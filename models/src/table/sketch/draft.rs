@@ -15,7 +15,7 @@ use super::super::{
 };
 use super::{Cells, ColumnSketch, JointSketch, MANY_VALUES, RowSelection, TableSketch};
 use crate::cores::on_all_cores;
-use crate::learn::LearnError;
+use crate::error::LearnError;
 
 /// Rows of a column that one core hashes at a time.
 const HASHED_ROWS: usize = 1 << 15;
