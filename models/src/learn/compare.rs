@@ -16,7 +16,7 @@ use super::metrics::{Metrics, average_precision, weigh_log_loss};
 use super::model_file::leanings;
 use super::plaintext_reference::alone;
 use super::roles::ONE_ROW;
-use super::words::figure;
+use crate::words::figure;
 
 /// Fewer held-out rows, or of two classes fewer of one, tell nothing.
 pub(crate) const LEAST_ROWS: usize = 10;

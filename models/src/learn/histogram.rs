@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::LearnError;
 use super::learner::{Learner, NewLearner, RoundInput};
 use super::model_file::ModelFile;
-use super::words::{printable, with_other};
+use crate::words::{printable, with_other};
 
 struct HistogramLearner(HistogramSpec);
 

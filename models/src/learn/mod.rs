@@ -34,7 +34,6 @@ pub mod plaintext_reference;
 pub mod portfolio;
 pub mod positive;
 pub(crate) mod presets;
-pub mod progress;
 pub mod reasons;
 pub(crate) mod role_column;
 pub(crate) mod roles;
@@ -50,7 +49,6 @@ pub mod threshold;
 pub mod train;
 pub mod tune;
 pub(crate) mod units;
-pub(crate) mod words;
 
 /// Declares the module of each workload whose line in the list asks for it.
 macro_rules! declare_modules {
@@ -73,6 +71,11 @@ mod tests;
 
 pub use crate::error::LearnError;
 pub use train::{features, model, newton, pooled, steps};
+
+/// Reports how far long work has come.
+pub mod progress {
+    pub use crate::progress::*;
+}
 
 /// The name of [`cleartext`] in the released version.
 pub use plaintext_reference as twin;

@@ -11,9 +11,9 @@ use std::fmt;
 use quorate_protocols::workload::Schema;
 
 use super::LearnError;
-use super::words::{figure, swap_line};
 use crate::remark::{Remark, RemarkKind};
 use crate::table::{Cell, LevelIndex, folded, list_names, number};
+use crate::words::{figure, swap_line};
 
 /// Words for a case that a job looks for.
 const CASE_WORDS: [&str; 40] = [

@@ -9,8 +9,8 @@
 use quorate_protocols::workload::{Column, ColumnKind, ColumnScaling, Missing, Quantity, Workload};
 
 use super::data::ColumnReader;
-use super::words::figure;
 use crate::table::Table;
+use crate::words::figure;
 
 /// The middle of fewer values would describe single rows.
 const LEAST_VALUES: usize = 20;

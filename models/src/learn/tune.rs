@@ -19,8 +19,8 @@ use super::learner::{Learner, NewLearner, RoundInput};
 use super::metrics::judge;
 use super::model_file::ModelFile;
 use super::plaintext_reference::alone;
-use super::progress::report_step;
 use crate::job::{JobFile, JobSpec};
+use crate::progress::report_step;
 
 /// The unit of a loss in the sums.
 const UNIT: f64 = (1u64 << (2 * MOMENT_BITS)) as f64 / MOST_LOSS;

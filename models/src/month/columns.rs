@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{MonthFinding, Severity};
 use crate::error::LearnError;
-use crate::learn::words::figure;
 use crate::schema_file::describe::{LEAST_VALUES, bound_median};
 use crate::table::{CellValue, LevelIndex, Table};
+use crate::words::figure;
 
 /// Rises in the share of missing or unusable values that are unusual, and that stop a month.
 const RISES: [f64; 2] = [0.1, 0.3];

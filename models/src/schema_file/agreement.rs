@@ -15,9 +15,9 @@ use quorate_protocols::workload::{
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
 use crate::learn::identifiers::IdentifierKind;
 use crate::learn::units::FEW_LEVELS;
-use crate::learn::words::key;
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::table::{TimePart, folded, meaning, name_key, natural_order};
+use crate::words::key;
 
 /// Levels up to which a category of a party may be one of the others in other words, such as `M`
 /// and `F`.

@@ -16,10 +16,10 @@ use super::keys::SchemaKeys;
 use super::{PartySchema, lacks_levels, read_text};
 use crate::error::LearnError;
 use crate::learn::roles::{find_aimed_role, keeps_weight};
-use crate::learn::words::key;
 use crate::table::keys::KeyRule;
 use crate::table::sketch::RowSelection;
 use crate::table::{Cell, LevelIndex, ReadOptions, TimeZone, meaning, name_key, range};
+use crate::words::key;
 
 /// The factor by which a sealed job's range may be wider than the owner's.
 const MOST_WIDENING: f64 = 16_777_216.0;

@@ -9,8 +9,8 @@ use serde::Deserialize;
 use super::agreement::OPEN;
 use super::{PartySchema, SchemaDocument};
 use crate::learn::positive::choose_positive;
-use crate::learn::words::swap_line;
 use crate::table::{LevelIndex, Table, TimeZone, name_key};
+use crate::words::swap_line;
 
 /// Share of positive labels above which a party stops.
 const MOST_POSITIVE: f64 = 0.8;

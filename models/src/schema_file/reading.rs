@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::SchemaDocument;
 use crate::error::LearnError;
 use crate::learn::data::UnusableValues;
-use crate::learn::words::key;
 use crate::table::{CellValue, ReadOptions, Table, TableOrigin, name_key};
+use crate::words::key;
 
 /// Share of negative values that a range from 0 tolerates, as for refunds.
 const MOST_NEGATIVE: f64 = 0.1;

@@ -6,9 +6,9 @@ use quorate_protocols::internal::{Clock, power_above};
 use quorate_protocols::workload::ColumnKind;
 
 use super::agreement::{CommonColumn, OPEN, PartyColumn, SchemaJoin, find_commonest};
-use crate::learn::words::{figure, key};
 use crate::remark::RemarkKind;
 use crate::table::{TimePart, folded, name_key};
+use crate::words::{figure, key};
 
 /// Ratio of typical values from which units may differ. Rounded to one digit, a ratio of 10 can become 5.
 const TYPICAL_RATIO: f64 = 5.0;

@@ -5,9 +5,9 @@ use quorate_protocols::internal::centre_range;
 use super::PartySchema;
 use super::agreement::{OPEN, SchemaJoin, find_commonest, keys, rename_line};
 use crate::learn::positive::{PositiveClass, choose_positive};
-use crate::learn::words::{key, swap_line};
 use crate::remark::{Remark, RemarkKind};
 use crate::table::{meaning, name_key, natural_order, number};
+use crate::words::{key, swap_line};
 
 impl SchemaJoin<'_> {
     /// Returns the target's name, as most parties have it.

@@ -32,8 +32,8 @@ use super::data::{Dataset, real_value};
 use super::learner::{HeldOutParts, Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::ModelFile;
 use super::plaintext_reference::alone;
-use super::progress::report_step;
 use super::train::shuffle;
+use crate::progress::report_step;
 
 pub use exposed::{ExposedRow, ExposedRows, ExposureRequest, find_exposed_rows};
 pub use report::{AuditedModel, MembershipAttack, PrivacyAudit};

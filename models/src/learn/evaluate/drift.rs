@@ -24,9 +24,9 @@ use super::super::boost::find_training_share;
 use super::super::held_out::{Bins, Evaluation, LEAST_ROWS as CASES};
 use super::super::model_document::ModelDocument;
 use super::super::model_file::ModelFile;
-use super::super::words::{figure, printable, with_other};
 use super::EvaluationCounts;
 use super::noisy_scores::{WIDEST_RANGE, estimate_scores};
+use crate::words::{figure, printable, with_other};
 
 /// Rows that a time must have to be compared.
 pub(super) const LEAST_ROWS: u64 = 100;

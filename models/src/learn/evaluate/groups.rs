@@ -8,8 +8,8 @@ use quorate_protocols::workload::EvaluateSpec;
 use serde::{Deserialize, Serialize};
 
 use super::super::held_out::LEAST_ROWS;
-use super::super::words::printable;
 use super::{LearnError, level_names};
+use crate::words::printable;
 
 /// What a model decides for one group, and how that differs from the largest one.
 ///

@@ -31,7 +31,7 @@ use super::held_out::{Bins, CalibrationBin, Evaluation};
 use super::learner::{Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::{ModelFile, hash_scored_model};
 use super::roles::round_to_rows;
-use super::words::{figure, printable, with_other};
+use crate::words::{figure, printable, with_other};
 use drift::{DriftChange, PeriodRows};
 pub use groups::{GroupStanding, ImpactInterval, ImpactVerdict};
 

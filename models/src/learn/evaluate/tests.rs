@@ -14,10 +14,10 @@ use super::super::data::{Hints, infer_schema};
 use super::super::metrics::{auc, average_precision};
 use super::super::plaintext_reference::alone;
 use super::super::tests::toy;
-use super::super::words::OTHER;
 use super::wanted::GroupingRule;
 use super::*;
 use crate::table::Table;
+use crate::words::OTHER;
 
 fn rows(table: &Table, workload: &Workload) -> Dataset {
     let all: Vec<usize> = (0..table.rows()).collect();

@@ -1,9 +1,9 @@
 //! An evaluation as people read it.
 
 use super::super::held_out::Evaluation;
-use super::super::words::{figure, printable};
 use super::drift::{DriftChange, LEAST_ROWS, is_time};
 use super::{Assessment, Findings, GroupStanding, ImpactInterval, ImpactVerdict, Slice};
+use crate::words::{figure, printable};
 
 /// A line for each doubt, which readers must know before the figures, for all rows, for each value of a column, each group and
 /// each change.

@@ -24,8 +24,8 @@ use super::super::held_out::{Bins, Evaluation};
 use super::super::learner::{Learner, NewLearner, RoundInput};
 use super::super::model_file::{ModelFile, hash_scored_model};
 use super::super::train::shuffle;
-use super::super::words::{figure, printable};
 use super::{Assessment, counts};
+use crate::words::{figure, printable};
 
 /// The 97.5 % quantile of Student's t distribution with one degree of freedom less than there are groups.
 const STUDENT: f64 = 2.093;

@@ -14,7 +14,7 @@ use super::data::Dataset;
 use super::learner::{JobPreset, Learner, NewLearner, RoundInput};
 use super::model_file::ModelFile;
 use super::row_limit::RowLimit;
-use super::words::with_other;
+use crate::words::with_other;
 
 /// Rows of all parties whose products fit into a signed word of 64 bits.
 const MAX_TOTAL_ROWS: u64 = (1 << (63 - 2 * MOMENT_BITS)) - 1;
@@ -418,9 +418,9 @@ mod tests {
     use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, Schema};
 
     use super::super::fit::Fitted;
-    use super::super::words::OTHER;
     use super::*;
     use crate::table::Table;
+    use crate::words::OTHER;
 
     #[test]
     fn a_job_for_very_many_rows_drops_low_bits_once() {

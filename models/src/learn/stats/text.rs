@@ -1,7 +1,7 @@
 //! Statistics as people read them.
 
-use super::super::words::{figure, printable};
 use super::Statistics;
+use crate::words::{figure, printable};
 
 /// Levels, and combinations, printed of each.
 const SHOWN: usize = 12;
