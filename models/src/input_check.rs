@@ -3,9 +3,9 @@
 use quorate_protocols::workload::{Column, ColumnPart, Schema};
 
 use crate::error::LearnError;
-use crate::learn::data::{ColumnReader, UnusableValues};
-use crate::learn::units::{doubt_reaches, is_mostly_lost};
 use crate::remark::Remark;
+use crate::rows::data::{ColumnReader, UnusableValues};
+use crate::rows::units::{doubt_reaches, is_mostly_lost};
 use crate::schema_file::SchemaDocument;
 use crate::scoring::OTHERWISE;
 use crate::table::Table;

@@ -10,19 +10,14 @@ pub use crate::job::trees_draft::TreesDraft;
 pub use crate::learn::adapt::{
     AdaptEvent, AdaptInput, AdaptReport, ChosenModel, MonthlyModels, adapt,
 };
-pub use crate::learn::blocks::RowBlocks;
 pub use crate::learn::choice::gain::{Gain, GainFigures, PairedScores, Verdict};
 pub use crate::learn::choice::regression::find_regression;
 pub use crate::learn::choice::trial::{Trial, TrialBank};
 pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
-pub use crate::learn::fit::{FittedBlocks, check_sharded};
 pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::presets::use_clipped_steps;
 pub use crate::learn::reasons::rank_columns;
-pub use crate::learn::scaling_check::find_scaling_fault;
 pub use crate::learn::shard_answers::answer_request;
-pub use crate::learn::table_read::read_all_rows;
-pub use crate::learn::units::is_mostly_lost;
 pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::month::labels::find_label_fault;
 pub use crate::month::{MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults};
@@ -39,6 +34,11 @@ pub use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
 };
 pub use crate::replacing::write_beside;
+pub use crate::rows::blocks::RowBlocks;
+pub use crate::rows::fit::{FittedBlocks, check_sharded};
+pub use crate::rows::scaling_check::find_scaling_fault;
+pub use crate::rows::table_read::read_all_rows;
+pub use crate::rows::units::is_mostly_lost;
 pub use crate::schema_file::agreement::{JoinedSchemas, join_schema_files};
 pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::document::find_aimed_schema;

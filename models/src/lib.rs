@@ -19,6 +19,7 @@ mod progress;
 mod remark;
 mod replacing;
 pub mod result_file;
+mod rows;
 #[cfg(any(test, feature = "testkit"))]
 #[path = "sample_jobs_tests.rs"]
 pub mod sample_jobs;

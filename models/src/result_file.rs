@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use quorate_protocols::json::Hex32;
 use serde_json::Value;
 
-use crate::learn::data::Dataset;
 use crate::learn::model_file::ModelFile;
 pub use crate::replacing::replace_file;
 use crate::replacing::write_beside;
+use crate::rows::data::Dataset;
 
 /// What a file of a result is good for.
 #[derive(Clone, Copy, PartialEq, Eq)]

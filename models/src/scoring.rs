@@ -4,9 +4,9 @@ use quorate_protocols::workload::Schema;
 
 use crate::error::LearnError;
 use crate::input_check::InputCheck;
-use crate::learn::data::{Dataset, UnusableValues};
-pub use crate::learn::units::MOST_LOST;
-use crate::learn::units::find_reaches;
+use crate::rows::data::{Dataset, UnusableValues};
+pub use crate::rows::units::MOST_LOST;
+use crate::rows::units::find_reaches;
 use crate::table::{OwnColumns, Table};
 
 /// What to do about a column that loses much.

@@ -12,8 +12,8 @@ use super::general_keys::{GeneralKeys, with_general_keys};
 use super::resolved::{Job, reject};
 use super::tables::{PrivacyTable, ThresholdTable};
 use super::trees_draft::TreesDraft;
-use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::legacy::carried::{split_scheme, unpack_workload};
+use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
 
 /// The `format` with today's defaults.

@@ -25,9 +25,9 @@ use super::renamed_keys::{RENAMED_KEYS, released_key, standard_key};
 use super::resolve::Services;
 use super::spec::JobSpec;
 use super::trees_draft::{NO_EDITION, OPEN_KEYS};
-use crate::learn::positive::PositiveClass;
 use crate::legacy::carried::{is_newer_table, join_scheme, pack_workload, split_scheme};
 use crate::legacy::request::{resolve_client_keys, take_spec, to_request};
+use crate::rows::positive::PositiveClass;
 
 /// A job as its author writes it, in TOML or JSON: a [`JobSpec`] and newer keys.
 ///
@@ -272,7 +272,7 @@ impl JobFile {
         job.into_manifest(tenant, aggregator, authorities, salt)
     }
 
-    /// Puts the class to find last, as [`choose_positive`](crate::learn::positive::choose_positive)
+    /// Puts the class to find last, as [`choose_positive`](crate::rows::positive::choose_positive)
     /// decides, and returns it. `None` if the job has no two classes, or
     /// those of a finished model, which keep their order.
     ///

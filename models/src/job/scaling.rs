@@ -38,8 +38,8 @@ mod tests {
 
     use super::super::JobFile;
     use super::*;
-    use crate::learn::data::Dataset;
     use crate::learn::train::contribution;
+    use crate::rows::data::Dataset;
 
     const ROBUST: &str = "robust = { clip = 1.0 }";
     const AGE: &str = "age = { mean = 50, deviation = 32 }";

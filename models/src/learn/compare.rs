@@ -7,15 +7,15 @@ use quorate_protocols::workload::{FINE_BINS, RealTarget, Schema, Workload, Workl
 use serde::{Deserialize, Serialize};
 
 use super::LearnError;
-use super::blocks::MOST_SCORED;
 use super::choice::gain::{GainFigures, PairedScores};
-use super::data::{Dataset, real_value};
 use super::held_out::{Bins, Evaluation};
 use super::learner::{HeldOutParts, learner};
 use super::metrics::{Metrics, average_precision, weigh_log_loss};
 use super::model_file::leanings;
 use super::plaintext_reference::alone;
-use super::roles::ONE_ROW;
+use crate::rows::blocks::MOST_SCORED;
+use crate::rows::data::{Dataset, real_value};
+use crate::rows::roles::ONE_ROW;
 use crate::words::figure;
 
 /// Fewer held-out rows, or of two classes fewer of one, tell nothing.
@@ -269,7 +269,7 @@ mod tests {
     use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE};
 
     use super::*;
-    use crate::learn::data::{Hints, Table, infer_schema};
+    use crate::rows::data::{Hints, Table, infer_schema};
 
     /// A bank's rows, of which a share of 4 % are cases; `swapped` writes the classes the other way round.
     fn rows(bank: u32, swapped: bool) -> String {

@@ -17,9 +17,9 @@ use quorate_protocols::workload::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::data::Dataset;
 use super::error_table::estimate_rmse;
 pub use super::train::held_out::{counts, split};
+use crate::rows::data::Dataset;
 
 /// Returns for each row whether it is a validation row. Rows with equal values are on the same side, whatever their labels.
 ///
@@ -594,12 +594,12 @@ mod tests {
     };
 
     use super::super::boost;
-    use super::super::data::{Hints, infer_schema};
     use super::super::metrics::evaluate;
     use super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::tests::toy;
     use super::*;
     use crate::legacy::validation::seed_validation_by_values;
+    use crate::rows::data::{Hints, infer_schema};
 
     fn spec(model: ModelSpec, classes: u32, rows: u32) -> (EvaluatedSpec, Dataset) {
         let table = toy(rows, classes);

@@ -15,10 +15,10 @@ use super::LearnError;
 use super::far_codes::pull_in_codes;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, names_groups, reason, without_identifiers};
-use super::positive::choose_positive;
 use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, into_texts,
 };
+use crate::rows::positive::choose_positive;
 use crate::table::usual_spellings::find_unexported_spelling;
 use crate::table::{
     Cell, CellValue, ColumnNumbers, DeclaredType, LevelIndex, SECONDS_SUFFIX, Table, TimePart,

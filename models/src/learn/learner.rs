@@ -7,13 +7,13 @@ use quorate_protocols::workload::{Schema, Workload};
 use serde_json::Value;
 
 use super::LearnError;
-use super::blocks::RowBlocks;
-use super::data::Dataset;
 use super::export::{ExportFormat, ExportedModel, PortableModel};
 use super::metrics::{Metrics, strongest};
 use super::model_file::ModelFile;
 pub use super::presets::{STATISTICS, USUAL};
 use super::reasons::Reasons;
+use crate::rows::blocks::RowBlocks;
+use crate::rows::data::Dataset;
 
 /// A model at some point of its training.
 #[derive(Clone, Copy)]
@@ -67,7 +67,7 @@ pub trait Learner: Send {
     ///
     /// # Security
     /// Others see that a party leaves a job, and when a contribution comes. So no content of rows is an error: what cannot be
-    /// computed of them has a neutral value, such as the shared weights. And rows that [do not count](super::data::NOT_COUNTED)
+    /// computed of them has a neutral value, such as the shared weights. And rows that [do not count](crate::rows::data::NOT_COUNTED)
     /// take as much time as others.
     fn contribution(&mut self, turn: &RoundInput<'_>) -> Result<(u64, Vec<i64>), LearnError>;
 

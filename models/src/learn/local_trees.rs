@@ -10,8 +10,8 @@ use serde_json::Value;
 use super::LearnError;
 use super::boost::xgboost_file::XgboostFile;
 use super::boost::{BinnedRows, contributions, convert_to_xgboost, leanings, trees, xgboost_names};
-use super::data::Dataset;
 use super::plaintext_reference::{alone, train_alone_until};
+use crate::rows::data::Dataset;
 
 /// Fewest columns of which a tree uses only a share.
 const SHARED_COLUMNS: usize = 5;

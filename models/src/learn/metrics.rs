@@ -6,8 +6,8 @@ use quorate_protocols::workload::Workload;
 use serde::Serialize;
 
 use super::LearnError;
-use super::data::Dataset;
 use super::learner::{Learner, Model, learner};
+use crate::rows::data::Dataset;
 
 pub use super::train::{evaluate, score};
 

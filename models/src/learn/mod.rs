@@ -9,19 +9,15 @@
 pub mod absence;
 pub(crate) mod adapt;
 pub mod audit;
-pub(crate) mod blocks;
 pub mod boost;
 pub(crate) mod choice;
 pub mod compare;
 pub mod continued;
 pub mod counts;
-pub(crate) mod customers;
-pub mod data;
 mod error_table;
 pub mod evaluate;
 pub mod export;
 mod far_codes;
-pub mod fit;
 pub mod held_out;
 pub mod identifiers;
 pub mod infer;
@@ -32,23 +28,15 @@ pub mod model_document;
 pub mod model_file;
 pub mod plaintext_reference;
 pub mod portfolio;
-pub mod positive;
 pub(crate) mod presets;
 pub mod reasons;
-pub(crate) mod role_column;
-pub(crate) mod roles;
 pub mod row_limit;
-pub(crate) mod scaling_check;
 pub(crate) mod shard_answers;
-pub(crate) mod shards;
-pub mod split;
 pub mod stats;
 pub mod sweep;
-pub(crate) mod table_read;
 pub mod threshold;
 pub mod train;
 pub mod tune;
-pub(crate) mod units;
 
 /// Declares the module of each workload whose line in the list asks for it.
 macro_rules! declare_modules {
@@ -70,6 +58,7 @@ mod odd_table_tests;
 mod tests;
 
 pub use crate::error::LearnError;
+pub use crate::rows::{data, fit, positive, split};
 pub use train::{features, model, newton, pooled, steps};
 
 /// Reports how far long work has come.

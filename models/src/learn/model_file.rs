@@ -18,10 +18,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::LearnError;
-use super::data::Dataset;
 use super::export::{ExportFormat, ExportedModel};
 use super::held_out::Evaluation;
 use super::learner::{Model, learner, no_model};
+use crate::rows::data::Dataset;
 
 /// Version of the files that this build writes; it reads all up to it.
 pub const FORMAT: u16 = 1;

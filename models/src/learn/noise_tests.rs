@@ -23,13 +23,13 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng};
 
 use super::counts::tree;
-use super::data::{Dataset, Hints, Table, infer_schema};
 use super::metrics::{Fit, fit};
 use super::plaintext_reference::{FrozenSet, plain_sum, replay};
-use super::split::hold_out;
 use super::sweep::{Draws, NoiseRegime, Setting, by_epsilon, by_parties, shared_evenly, spread};
 use super::tests::{data_file, toy};
 use super::train::contribution;
+use crate::rows::data::{Dataset, Hints, Table, infer_schema};
+use crate::rows::split::hold_out;
 
 const JOB: Hash = Hash([9; 32]);
 

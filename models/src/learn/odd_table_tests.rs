@@ -15,9 +15,9 @@ use quorate_protocols::workload::{
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::data::Dataset;
-use super::fit::Fitted;
 use super::learner::{Learner, Model, RoundInput, contribute};
+use crate::rows::data::Dataset;
+use crate::rows::fit::Fitted;
 use crate::table::{ReadOptions, Table};
 
 /// Draws of one seed.

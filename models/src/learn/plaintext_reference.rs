@@ -13,8 +13,8 @@ use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{BoostSpec, Workload};
 
 use super::LearnError;
-use super::data::Dataset;
 use super::learner::{Learner, Model, RoundInput, contribute};
+use crate::rows::data::Dataset;
 
 /// The frozen set of one opened attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -165,9 +165,9 @@ mod tests {
     use sha2::{Digest as _, Sha256};
 
     use super::*;
-    use crate::learn::data::{Dataset, Hints, Table, infer_schema, number};
     use crate::learn::pooled::pooled_logistic;
-    use crate::learn::split::hold_out;
+    use crate::rows::data::{Dataset, Hints, Table, infer_schema, number};
+    use crate::rows::split::hold_out;
 
     #[test]
     fn a_seed_gives_the_same_bytes_everywhere() {

@@ -2,9 +2,9 @@
 
 use super::LearnError;
 use super::boost::OwnCovers;
-use super::data::Dataset;
 use super::learner::learner;
 use super::model_file::ModelFile;
+use crate::rows::data::Dataset;
 use crate::table::Table;
 
 /// Rows by which columns are ranked.

@@ -22,8 +22,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::LearnError;
-use super::fit::{clips_records, drawn_rows};
 use super::model_file::ModelFile;
+use crate::rows::fit::{clips_records, drawn_rows};
 
 /// Whether the limit has left rows out of a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

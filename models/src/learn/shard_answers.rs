@@ -1,14 +1,15 @@
-//! Answers the [tasks](super::shards) of a party, on the machine that holds a shard.
+//! Answers the [tasks](crate::rows::shards) of a party, on the machine that holds a shard.
 
 use quorate_protocols::wire::{decode_own, encode};
 use quorate_protocols::workload::Workload;
 
-use super::blocks::{BlockSource, RowBlocks};
 use super::boost::{Booster, count_leaf_rows, trees};
-use super::roles::list_dates;
-use super::shards::{RowChoice, RowTask, ShardTask};
-use super::table_read::TableRead;
-use super::{LearnError, evaluate, fit, stats};
+use super::{LearnError, evaluate, stats};
+use crate::rows::blocks::{BlockSource, RowBlocks};
+use crate::rows::fit;
+use crate::rows::roles::list_dates;
+use crate::rows::shards::{RowChoice, RowTask, ShardTask};
+use crate::rows::table_read::TableRead;
 use crate::table::TableOrigin;
 use crate::table::shards::{ShardReading, ShardRequest};
 use crate::table::sketch::SketchRequest;

@@ -19,12 +19,12 @@ use rand_core::SeedableRng;
 use serde::Serialize;
 
 use super::LearnError;
-use super::data::{Dataset, Table};
 use super::learner::{Model, RoundInput, contribute};
 use super::metrics::{Fit, fit, predict};
 use super::plaintext_reference::Learners;
-use super::split::{PartySplit, share_out};
 use crate::cores::on_all_cores;
+use crate::rows::data::{Dataset, Table};
+use crate::rows::split::{PartySplit, share_out};
 
 /// Who adds how much noise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

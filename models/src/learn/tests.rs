@@ -12,15 +12,15 @@ use quorate_protocols::workload::{
 };
 
 use super::LearnError;
-use super::data::{Dataset, Hints, NOT_COUNTED, Table, infer_schema};
 use super::features::{Design, local_moments};
 use super::metrics::auc;
 use super::metrics::evaluate;
 use super::model::Net;
 use super::plaintext_reference::{FrozenSet, alone, plain_sum, replay};
 use super::pooled::{export_model_json, pooled_logistic};
-use super::split::{PartySplit, hold_out, share_out};
 use super::train::contribution;
+use crate::rows::data::{Dataset, Hints, NOT_COUNTED, Table, infer_schema};
+use crate::rows::split::{PartySplit, hold_out, share_out};
 
 const JOB: Hash = Hash([9; 32]);
 

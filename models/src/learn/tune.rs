@@ -14,13 +14,13 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::data::Dataset;
 use super::learner::{Learner, NewLearner, RoundInput};
 use super::metrics::judge;
 use super::model_file::ModelFile;
 use super::plaintext_reference::alone;
 use crate::job::{JobFile, JobSpec};
 use crate::progress::report_step;
+use crate::rows::data::Dataset;
 
 /// The unit of a loss in the sums.
 const UNIT: f64 = (1u64 << (2 * MOMENT_BITS)) as f64 / MOST_LOSS;
@@ -346,8 +346,8 @@ mod tests {
     };
 
     use super::*;
-    use crate::learn::data::{Hints, infer_schema};
-    use crate::learn::split::{PartySplit, share_out};
+    use crate::rows::data::{Hints, infer_schema};
+    use crate::rows::split::{PartySplit, share_out};
     use crate::table::Table;
 
     const BOOST: [(TuneKey, [f64; 2]); 3] = [

@@ -6,10 +6,10 @@ use super::labels::BURST;
 use super::{MonthFinding, Severity};
 use crate::learn::choice::later_rows::RowKeys;
 use crate::learn::choice::reference::{make_reader, score_unseen};
-use crate::learn::data::Dataset;
 use crate::learn::metrics::auc;
 use crate::learn::model_file::ModelFile;
-use crate::learn::table_read::read_all_rows;
+use crate::rows::data::Dataset;
+use crate::rows::table_read::read_all_rows;
 use crate::table::Table;
 
 /// Most rows of each class that are scored.

@@ -22,8 +22,8 @@ use super::record::Payment;
 use super::rules::PaymentRules;
 use crate::input_check::InputCheck;
 use crate::learn::LearnError;
-use crate::learn::data::UnusableValues;
 use crate::packed_model::{pack_model, read_packed_model};
+use crate::rows::data::UnusableValues;
 
 /// The key `kind` of the file.
 const KIND: &str = "payments";

@@ -14,8 +14,8 @@ use quorate_protocols::workload::{
 
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
 use crate::learn::identifiers::IdentifierKind;
-use crate::learn::units::FEW_LEVELS;
 use crate::remark::{Remark, RemarkKind, into_texts};
+use crate::rows::units::FEW_LEVELS;
 use crate::table::{TimePart, folded, meaning, name_key, natural_order};
 use crate::words::key;
 

@@ -15,7 +15,7 @@ use super::agreement::OPEN;
 use super::keys::SchemaKeys;
 use super::{PartySchema, lacks_levels, read_text};
 use crate::error::LearnError;
-use crate::learn::roles::{find_aimed_role, keeps_weight};
+use crate::rows::roles::{find_aimed_role, keeps_weight};
 use crate::table::keys::KeyRule;
 use crate::table::sketch::RowSelection;
 use crate::table::{Cell, LevelIndex, ReadOptions, TimeZone, meaning, name_key, range};

@@ -6,8 +6,8 @@ use super::document::keeps_values_apart;
 use super::*;
 use crate::internal::{OmissionCause, RemarkKind, infer_schema_file};
 use crate::learn::boost::with_real_target;
-use crate::learn::data::Dataset;
 use crate::learn::learner::{TrainingRequest, USUAL};
+use crate::rows::data::Dataset;
 use crate::table::{Cell, LevelIndex};
 
 fn parse(header: &str, rows: usize, row: impl Fn(usize) -> String) -> Table {

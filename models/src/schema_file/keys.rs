@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::agreement::OPEN;
 use super::{PartySchema, SchemaDocument};
-use crate::learn::positive::choose_positive;
+use crate::rows::positive::choose_positive;
 use crate::table::{LevelIndex, Table, TimeZone, name_key};
 use crate::words::swap_line;
 

@@ -28,8 +28,8 @@ use crate::error::LearnError;
 use crate::learn::infer::{
     Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
 };
-use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::remark::InferenceReport;
+use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::table::{
     OwnColumns, ReadOptions, Reading, Table, TimePart, meaning, name_key, one_line,
 };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::SchemaDocument;
 use crate::error::LearnError;
-use crate::learn::data::UnusableValues;
+use crate::rows::data::UnusableValues;
 use crate::table::{CellValue, ReadOptions, Table, TableOrigin, name_key};
 use crate::words::key;
 

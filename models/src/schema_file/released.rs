@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{AgreedSchema, Conflict, PartySchema, agree_on};
 use crate::error::LearnError;
-use crate::learn::data::{Hints, LeftOut};
-use crate::learn::positive::choose_positive;
+use crate::rows::data::{Hints, LeftOut};
+use crate::rows::positive::choose_positive;
 use crate::table::{OwnColumns, Table};
 
 /// A [`PartySchema`] without `positive`: of two classes the last is the one to find. Its methods are those of that type.

@@ -4,8 +4,8 @@ use quorate_protocols::internal::centre_range;
 
 use super::PartySchema;
 use super::agreement::{OPEN, SchemaJoin, find_commonest, keys, rename_line};
-use crate::learn::positive::{PositiveClass, choose_positive};
 use crate::remark::{Remark, RemarkKind};
+use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::table::{meaning, name_key, natural_order, number};
 use crate::words::{key, swap_line};
 

@@ -4,7 +4,7 @@ use quorate_protocols::workload::{Column, ColumnKind, ColumnRole, WeightBounds};
 
 use super::SchemaDocument;
 use crate::error::LearnError;
-use crate::learn::role_column::read_role;
+use crate::rows::role_column::read_role;
 use crate::table::{LevelIndex, Table};
 
 impl SchemaDocument {

@@ -141,8 +141,8 @@ impl<K: Hash + Eq + Clone> MergedKeys<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::learn::customers::Customers;
     use crate::payments::rules::PaymentRules;
+    use crate::rows::customers::Customers;
     use crate::table::{ReadOptions, Table};
     use crate::vertical::identify::IdentifierRule;
 

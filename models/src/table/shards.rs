@@ -1,6 +1,6 @@
 //! Implements tables whose rows lie in shards on other machines, such as the executors of Spark.
 //!
-//! The party holds only a sample, for its warnings. It sends [tasks](crate::learn::shards) to the shards and adds their answers.
+//! The party holds only a sample, for its warnings. It sends [tasks](crate::rows::shards) to the shards and adds their answers.
 //! Cells are read by the [fixed rules](super::fixed), or a row's meaning would depend on the other rows of its shard.
 
 use std::collections::{BTreeMap, BTreeSet};

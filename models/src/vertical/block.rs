@@ -9,7 +9,7 @@ use quorate_protocols::workload::{
 use serde::{Deserialize, Serialize};
 
 use crate::learn::LearnError;
-use crate::learn::data::{ColumnReader, Table, UnusableValues};
+use crate::rows::data::{ColumnReader, Table, UnusableValues};
 use crate::table::LevelIndex;
 
 /// The features of `rows` of `table`, in that order; `trained` says which of them have a label.

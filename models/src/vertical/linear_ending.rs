@@ -13,7 +13,7 @@ use super::linear_part::{LinearPart, OthersScores};
 use super::rows::list_labelled;
 use super::trees::LastModel;
 use crate::learn::LearnError;
-use crate::learn::fit::readable_rows;
+use crate::rows::fit::readable_rows;
 use crate::table::Table;
 
 /// The unit of a linear score.

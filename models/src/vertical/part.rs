@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::block::{bin_ends, standards};
 use crate::learn::LearnError;
-use crate::learn::data::Table;
 use crate::learn::features::names_of;
+use crate::rows::data::Table;
 
 /// What the values of a score are called: classes, the positive one alone of two; the target, if it is a number.
 #[must_use]

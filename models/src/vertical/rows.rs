@@ -1,6 +1,6 @@
 //! The rows of a party's table that a vertical job compares with those of others.
 //!
-//! As in [other jobs](crate::learn::fit) a row whose columns cannot be read is left out: it counts as one without
+//! As in [other jobs](crate::rows::fit) a row whose columns cannot be read is left out: it counts as one without
 //! an identifier, so that no other party finds it. A row's target never decides this.
 //!
 //! If the label holder repeats an identifier, one of these rows stands for all, so no other party learns how often a person
@@ -19,8 +19,8 @@ use quorate_protocols::workload::{Column, VerticalSpec};
 use super::block::{fill_targets, targets};
 use super::identify::IdentifierRule;
 use crate::learn::LearnError;
-use crate::learn::data::Table;
-use crate::learn::fit::{key, left_out, lowest, readable_rows, too_many};
+use crate::rows::data::Table;
+use crate::rows::fit::{key, left_out, lowest, readable_rows, too_many};
 
 /// Rows to compare.
 pub struct OwnRows {

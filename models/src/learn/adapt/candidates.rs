@@ -8,11 +8,11 @@ use quorate_protocols::workload::{
 use super::super::LearnError;
 use super::super::boost::{Ensemble, trees};
 use super::super::choice::regression::list_losses;
-use super::super::data::Dataset;
 use super::super::model_file::leanings;
 use super::super::plaintext_reference::{alone, train_alone_until};
 use super::report::CandidateFigures;
 use super::{AdaptEvent, Candidate};
+use crate::rows::data::Dataset;
 
 /// The numbers of own trees that are tried, for as long as the validation loss falls.
 const TREE_COUNTS: [u32; 5] = [20, 40, 80, 160, 320];

@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use quorate_crypto::merkle::hash_parts;
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::model_file::ModelFile;
 use super::report::CandidateFigures;
 use super::{AdaptReport, Candidate};
+use crate::rows::data::Dataset;
 
 /// Fails if most validation rows are training rows. Rows that repeat within the training table also repeat by chance.
 pub(super) fn check_new_rows(training: &Dataset, validation: &Dataset) -> Result<(), LearnError> {

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::learn::metrics::average_precision;
-use crate::learn::table_read::read_all_rows;
 use crate::month::generated::{Training, draw_month, infer, name_month, tabulate};
+use crate::rows::table_read::read_all_rows;
 
 fn measure(model: &ModelFile, table: &Table) -> f64 {
     let rows = read_all_rows(table, &model.workload).unwrap();

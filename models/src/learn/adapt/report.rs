@@ -9,10 +9,10 @@ use serde::Serialize;
 use super::super::LearnError;
 use super::super::choice::regression::is_significant;
 use super::super::compare::{ModelQuality, measure_rmse};
-use super::super::data::Dataset;
 use super::super::model_document::Candidate;
 use super::candidates::Measured;
 use super::{Contest, count_cases};
+use crate::rows::data::Dataset;
 
 /// Whether the joint model has seen the validation rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

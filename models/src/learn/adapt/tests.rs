@@ -5,12 +5,12 @@ use quorate_protocols::workload::{ColumnRole, DEFAULT_CODE, RealTarget};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::super::data::infer_schema;
 use super::super::evaluate::wanted::GroupingRule;
 use super::super::metrics::average_precision;
 use super::super::plaintext_reference::alone;
 use super::super::reasons::Reasons;
 use super::*;
+use crate::rows::data::infer_schema;
 
 /// Payments whose fraud depends on the shared columns, and on `device`, which the joint model lacks.
 fn payments(seed: u64, rows: usize) -> String {

@@ -10,14 +10,14 @@ use rand_core::SeedableRng as _;
 use serde::Serialize;
 
 use super::super::LearnError;
-use super::super::data::{Dataset, Table};
 use super::super::learner::HeldOutParts;
 use super::super::model_file::ModelFile;
-use super::super::table_read::TableRead;
 use super::super::train::shuffle;
 use super::full::{compare_fits, score_fits};
 use super::{apart, is_marked, plan, train_references};
 use crate::legacy::validation::ValidationRule;
+use crate::rows::data::{Dataset, Table};
+use crate::rows::table_read::TableRead;
 
 /// The settings of [`find_exposed_rows`].
 #[derive(Clone, Copy, Debug)]

@@ -10,11 +10,11 @@ use quorate_protocols::workload::{AuditedTraining, FullAuditSpec, Workload};
 use serde_json::{Value, json};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::learner::{HeldOutParts, Learner, NewLearner, RoundInput};
 use super::super::model_file::ModelFile;
 use super::report::AuditReport;
 use super::{apart, losses};
+use crate::rows::data::Dataset;
 
 const BINS: usize = FullAuditSpec::BINS;
 

@@ -28,12 +28,12 @@ use rand_core::SeedableRng as _;
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::data::{Dataset, real_value};
 use super::learner::{HeldOutParts, Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::ModelFile;
 use super::plaintext_reference::alone;
 use super::train::shuffle;
 use crate::progress::report_step;
+use crate::rows::data::{Dataset, real_value};
 
 pub use exposed::{ExposedRow, ExposedRows, ExposureRequest, find_exposed_rows};
 pub use report::{AuditedModel, MembershipAttack, PrivacyAudit};

@@ -17,8 +17,6 @@ use quorate_protocols::workload::{BoostSpec, ColumnCells, HistogramLayout};
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
-use super::super::data::{NOT_COUNTED, weigh_once};
-use super::super::roles::{ONE_ROW, weigh};
 use super::descent::Descent;
 use super::histogram::SortedRows;
 use super::joined::JoinedColumns;
@@ -28,6 +26,8 @@ use super::sample::SampleRule;
 use super::slopes::{compute_slopes, is_seen};
 use super::unsorted::{CellPositions, NodeTable};
 use super::{find_bins, missing_place};
+use crate::rows::data::{NOT_COUNTED, weigh_once};
+use crate::rows::roles::{ONE_ROW, weigh};
 use crate::scratch::{Piece, Scratch};
 
 /// Returns the bits below a second derivative that count rows, if a cell of sealed trees has two words. Trees with noisy sums

@@ -13,11 +13,8 @@ use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout, Splits}
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
-use super::super::blocks::{BlockSource, RowBlocks, split_count};
-use super::super::data::{Dataset, real_value};
 use super::super::held_out::Bins;
 use super::super::model::ROW_LOSS;
-use super::super::roles::{round_to_rows, weigh};
 use super::block::{BinnedBlock, RequestSums, list_all_cells};
 use super::descent::Descent;
 use super::placed::{KnownPlaces, PlacedBlock, choose_held_out};
@@ -26,6 +23,9 @@ use super::sample::SampleRule;
 use super::unsorted::NodeTable;
 use super::{SCORE_UNIT, leanings, trees};
 use crate::cores::{count_workers, fold_on_cores, on_all_cores, sum_on_cores};
+use crate::rows::blocks::{BlockSource, RowBlocks, split_count};
+use crate::rows::data::{Dataset, real_value};
+use crate::rows::roles::{round_to_rows, weigh};
 use crate::scratch::Scratch;
 
 /// Blocks of a large table whose bins stay in memory, at about half a megabyte each. Every round reads and decrypts the others.

@@ -19,12 +19,9 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
-use super::super::blocks::{BlockSource, RowBlocks};
-use super::super::data::Dataset;
 use super::super::export::{ExportFormat, ExportedModel};
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
-use super::super::shards::RowTask;
 use super::block::{BinnedBlock, list_all_cells};
 use super::descent::Descent;
 use super::learner::explain;
@@ -32,6 +29,9 @@ use super::placed::{KnownPlaces, PlacedBlock};
 use super::trees;
 use super::xgboost::convert_to_xgboost;
 use crate::result_file::replace_file;
+use crate::rows::blocks::{BlockSource, RowBlocks};
+use crate::rows::data::Dataset;
+use crate::rows::shards::RowTask;
 
 /// The number of one party's own rows in each leaf of a model of sealed trees.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,8 +5,8 @@ use quorate_protocols::model::{Boost, BoostTree, ModelState};
 use quorate_protocols::workload::{BoostSpec, Buckets, NextSpec, Workload};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::{BinnedRows, SLOPE_UNIT, leanings};
+use crate::rows::data::Dataset;
 
 /// Trees, with the [places](Buckets::place) at which the bins of each number begin.
 #[derive(Clone)]

@@ -7,8 +7,6 @@ use quorate_protocols::workload::{BoostSpec, ColumnPart, RealTarget, Schema, Spl
 use serde_json::{Value, json};
 
 use super::super::LearnError;
-use super::super::blocks::{BlockSource, RowBlocks};
-use super::super::data::Dataset;
 use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
     Continued, HeldOutParts, JobPreset, Learner, Model, NewLearner, RoundInput, TrainingRequest,
@@ -25,6 +23,8 @@ use super::{
     xgboost_names,
 };
 use crate::learn::local_trees::make_own_training;
+use crate::rows::blocks::{BlockSource, RowBlocks};
+use crate::rows::data::Dataset;
 use crate::table::TimePart;
 
 /// Returns inputs with these names; `about` says of each place what the input holds, and how a missing value is written.

@@ -54,9 +54,9 @@ pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};
 use self::block::{BinnedBlock, list_all_cells};
 use self::descent::Descent;
 use super::LearnError;
-use super::blocks::{BlockSource, count_block_rows};
-use super::data::Dataset;
 use super::model_file::ModelFile;
+use crate::rows::blocks::{BlockSource, count_block_rows};
+use crate::rows::data::Dataset;
 
 /// 2^-[`SLOPE_BITS`]: the unit of gradients and second derivatives.
 const SLOPE_UNIT: f64 = 1.0 / (1u64 << SLOPE_BITS) as f64;

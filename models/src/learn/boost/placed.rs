@@ -9,15 +9,15 @@ use quorate_protocols::model::Boost;
 use quorate_protocols::workload::{BoostSpec, Buckets, Schema};
 
 use super::super::LearnError;
-use super::super::blocks::{BlockSource, BlockView};
-use super::super::data::{Dataset, real_value};
 use super::super::held_out::choose_by_values;
-use super::super::roles::{
-    find_date_column, find_newest, keep_role_columns, list_dates, read_roles,
-};
 use super::slopes::draw;
 use super::{ValueSource, find_bins, list_sources, missing_place, place, places, rows_of};
-use crate::learn::roles::numbers_equal_rows;
+use crate::rows::blocks::{BlockSource, BlockView};
+use crate::rows::data::{Dataset, real_value};
+use crate::rows::roles::numbers_equal_rows;
+use crate::rows::roles::{
+    find_date_column, find_newest, keep_role_columns, list_dates, read_roles,
+};
 use crate::scratch::{Piece, Scratch};
 
 /// Most blocks whose places are kept, at about two megabytes each.

@@ -15,7 +15,7 @@ use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::BoostSpec;
 use zeroize::Zeroizing;
 
-use super::super::data::NOT_COUNTED;
+use crate::rows::data::NOT_COUNTED;
 
 /// The largest weight of a drawn row.
 const MOST_WEIGHT: u32 = 32;

@@ -11,10 +11,10 @@ use quorate_protocols::model::{Boost, BoostTree};
 use quorate_protocols::workload::BoostSpec;
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::covers::{OwnCovers, add_covers};
 use super::xgboost::locate_features;
 use super::{BinnedRows, SCORE_UNIT, unweighted};
+use crate::rows::data::Dataset;
 
 /// Rows that visit a tree together.
 const BLOCK_ROWS: usize = 1024;

@@ -6,8 +6,8 @@ use quorate_protocols::model::SCORE_BITS;
 use quorate_protocols::payload::SLOPE_BITS;
 use quorate_protocols::workload::BoostSpec;
 
-use super::super::data::{real_value, weigh_once};
 use super::{SCORE_UNIT, probabilities};
+use crate::rows::data::{real_value, weigh_once};
 
 const _: () = assert!(kernel::SLOPE_BITS == SLOPE_BITS && kernel::SCORE_BITS == SCORE_BITS);
 

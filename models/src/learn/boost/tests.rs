@@ -21,10 +21,10 @@ use quorate_protocols::workload::{
 };
 
 use super::*;
-use crate::learn::data::{Hints, infer_schema};
 use crate::learn::held_out::Evaluation;
 use crate::learn::model_document::{ModelDocument, ModelOrigin};
 use crate::learn::model_file::ModelFile;
+use crate::rows::data::{Hints, infer_schema};
 use crate::table::Table;
 
 impl BinnedRows {

@@ -10,11 +10,11 @@ use quorate_protocols::workload::{BoostSpec, Column, ColumnPart};
 use serde_json::Value;
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::covers::{OwnCovers, add_covers};
 use super::portable::{Edges, list_settings};
 use super::xgboost_file::{XgboostFile, XgboostNode};
 use super::{SCORE_UNIT, SLOPE_UNIT, gain, leanings, trees, unweighted};
+use crate::rows::data::Dataset;
 
 /// Returns the names of the features in the file of [`to_xgboost`].
 #[must_use]

@@ -15,10 +15,10 @@ use std::collections::HashSet;
 use chrono::{Datelike as _, NaiveDate};
 use quorate_protocols::workload::Schema;
 
-use super::super::customers::Customers;
-use super::super::data::Dataset;
 use super::super::held_out::choose_by_values;
-use super::super::roles::find_newest;
+use crate::rows::customers::Customers;
+use crate::rows::data::Dataset;
+use crate::rows::roles::find_newest;
 use crate::table::Table;
 use crate::table::window::{EventDays, Month};
 

@@ -3,10 +3,10 @@
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Schema, Workload};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::model_file::leanings;
 use super::super::plaintext_reference::alone;
 use super::later_rows::FOLDS;
+use crate::rows::data::Dataset;
 
 /// Returns a training that reads the columns of `schema`.
 pub(crate) fn make_reader(schema: &Schema) -> Workload {

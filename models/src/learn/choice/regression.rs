@@ -27,12 +27,12 @@ use quorate_protocols::workload::{ModelSpec, RealTarget, Workload};
 use serde_json::Value;
 
 use super::super::LearnError;
-use super::super::data::{Dataset, real_value};
 use super::super::learner::learner;
 use super::super::model_file::ModelFile;
-use super::super::table_read::read_all_rows;
 use super::later_rows::{FOLDS, RowKeys};
 use super::reference::score_unseen;
+use crate::rows::data::{Dataset, real_value};
+use crate::rows::table_read::read_all_rows;
 use crate::table::Table;
 
 /// Factor by which the new model's loss must exceed the old one's.

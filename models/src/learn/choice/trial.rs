@@ -19,18 +19,18 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 
 use super::super::LearnError;
-use super::super::blocks::RowBlocks;
 use super::super::compare::{LEAST_ROWS, ModelQuality, measure_rmse, pair_scores};
-use super::super::data::Dataset;
-use super::super::fit::FittedBlocks;
 use super::super::held_out::{Bins, Evaluation};
 use super::super::learner::{HeldOutParts, Model, RoundInput, contribute_blocks, learner};
 use super::super::model_file::leanings;
 use super::super::reasons::{RANKED_ROWS, sample_ranked_rows};
-use super::super::table_read::read_all_rows;
 use super::gain::PairedScores;
 use super::later_rows::{OwnSplit, RowKeys};
 use crate::learn::local_trees::make_own_training;
+use crate::rows::blocks::RowBlocks;
+use crate::rows::data::Dataset;
+use crate::rows::fit::FittedBlocks;
+use crate::rows::table_read::read_all_rows;
 use crate::table::Table;
 
 /// One bank's rows in a trial.

@@ -25,12 +25,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::blocks::{BlockSource, RowBlocks, split_count};
-use super::data::{Dataset, real_value};
 use super::held_out::{Bins, CalibrationBin, Evaluation};
 use super::learner::{Learner, Model, NewLearner, RoundInput, learner};
 use super::model_file::{ModelFile, hash_scored_model};
-use super::roles::round_to_rows;
+use crate::rows::blocks::{BlockSource, RowBlocks, split_count};
+use crate::rows::data::{Dataset, real_value};
+use crate::rows::roles::round_to_rows;
 use crate::words::{figure, printable, with_other};
 use drift::{DriftChange, PeriodRows};
 pub use groups::{GroupStanding, ImpactInterval, ImpactVerdict};

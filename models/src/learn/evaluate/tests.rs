@@ -10,12 +10,12 @@ use quorate_protocols::workload::{
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::super::data::{Hints, infer_schema};
 use super::super::metrics::{auc, average_precision};
 use super::super::plaintext_reference::alone;
 use super::super::tests::toy;
 use super::wanted::GroupingRule;
 use super::*;
+use crate::rows::data::{Hints, infer_schema};
 use crate::table::Table;
 use crate::words::OTHER;
 

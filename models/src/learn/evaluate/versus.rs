@@ -19,12 +19,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::held_out::{Bins, Evaluation};
 use super::super::learner::{Learner, NewLearner, RoundInput};
 use super::super::model_file::{ModelFile, hash_scored_model};
 use super::super::train::shuffle;
 use super::{Assessment, counts};
+use crate::rows::data::Dataset;
 use crate::words::{figure, printable};
 
 /// The 97.5 % quantile of Student's t distribution with one degree of freedom less than there are groups.

@@ -14,9 +14,9 @@ use crate::internal::{
     AnswerVisitor, FittedBlocks, RowSelection, ShardRunner, TableSketch, contribute_blocks,
     wrap_shards,
 };
-use crate::learn::data::Dataset;
 use crate::learn::learner::{Model, RoundInput};
 use crate::legacy::validation::seed_validation_by_values;
+use crate::rows::data::Dataset;
 use crate::sample_jobs::{counts, exact, texts};
 use crate::table::{OwnColumns, ReadOptions, Table};
 

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::blocks::{BlockSource, RowBlocks};
-use super::data::Dataset;
 use super::learner::{JobPreset, Learner, NewLearner, RoundInput};
 use super::model_file::ModelFile;
 use super::row_limit::RowLimit;
+use crate::rows::blocks::{BlockSource, RowBlocks};
+use crate::rows::data::Dataset;
 use crate::words::with_other;
 
 /// Rows of all parties whose products fit into a signed word of 64 bits.
@@ -417,8 +417,8 @@ fn values_of(spec: &StatsSpec, name: &str) -> Vec<String> {
 mod tests {
     use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity, Schema};
 
-    use super::super::fit::Fitted;
     use super::*;
+    use crate::rows::fit::Fitted;
     use crate::table::Table;
     use crate::words::OTHER;
 

@@ -6,9 +6,9 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::{FairBy, FairSpec};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::features::Design;
 use super::model::Net;
+use crate::rows::data::Dataset;
 
 /// Most that a row weighs in a sum of clipped vectors, where each rare cell makes all others count less.
 const MOST_WEIGHT: f64 = 4.0;
@@ -133,11 +133,11 @@ mod tests {
         DEFAULT_CODE, Fairness, LocalSpec, ModelSpec, TrainSpec, Workload,
     };
 
-    use super::super::super::data::{Hints, infer_schema};
     use super::super::super::learner::{Model, learner};
     use super::super::super::plaintext_reference::alone;
     use super::super::super::tests::data_file;
     use super::*;
+    use crate::rows::data::{Hints, infer_schema};
     use crate::table::Table;
 
     #[test]

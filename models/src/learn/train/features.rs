@@ -9,7 +9,7 @@ use quorate_protocols::payload::{MOMENT_BITS, OpenedSum};
 use quorate_protocols::workload::{Column, ColumnPart, ColumnScaling, Schema, TrainSpec};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
+use crate::rows::data::Dataset;
 
 /// 2^[`TABLE_BITS`]: the unit of a moment table.
 const TABLE_UNIT: f64 = (1u64 << TABLE_BITS) as f64;

@@ -8,11 +8,11 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::held_out::{Bins, choose_by_values};
 use super::features::Design;
 use super::model::{LossFunction, Net, ROW_LOSS, clipped, decode, probabilities};
 use crate::legacy::validation::ValidationRule;
+use crate::rows::data::Dataset;
 
 /// Returns the rows that a party trains on and those that it holds out.
 #[must_use]

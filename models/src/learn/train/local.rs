@@ -10,10 +10,10 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::fair::treat;
 use super::features::Design;
 use super::model::{Net, clipped, decode};
+use crate::rows::data::Dataset;
 
 /// Models with more features use a diagonal preconditioner: factoring costs features^3.
 const MAX_FACTORED: usize = 1024;

@@ -6,9 +6,9 @@ use quorate_protocols::payload::{LOSS_BITS, SLOPE_BITS};
 use quorate_protocols::workload::TrainSpec;
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::features::{Design, DesignRow};
 use super::model::{Net, ROW_LOSS, decode, probabilities};
+use crate::rows::data::Dataset;
 
 /// The loss of the shared weights on these rows, its slopes, and its second derivatives, as the sums of a round have them.
 ///
@@ -77,10 +77,10 @@ mod tests {
     use quorate_protocols::payload::OpenedSum;
     use quorate_protocols::workload::{DEFAULT_CODE as CODE, ModelSpec, Workload};
 
-    use super::super::super::data::{Hints, infer_schema};
     use super::super::super::tests::toy;
     use super::super::{Proximal, contribution, minimise};
     use super::*;
+    use crate::rows::data::{Hints, infer_schema};
 
     /// Parties that differ come to the weights that all rows in one place have, in few rounds, and then stop.
     #[test]

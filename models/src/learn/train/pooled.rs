@@ -7,11 +7,11 @@ use quorate_protocols::workload::{ColumnPart, Schema, TrainSpec};
 use serde_json::{Map, Value, json};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::metrics::{Metrics, score};
 use super::features::{Design, feature_names, local_moments};
 use super::local::{Proximal, minimise};
 use super::model::{LossFunction, Net, decode};
+use crate::rows::data::Dataset;
 
 /// Penalty of the reference.
 pub const POOLED_L2: f64 = 1e-3;

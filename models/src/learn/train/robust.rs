@@ -70,8 +70,8 @@ mod tests {
         Workload,
     };
 
-    use super::super::super::data::Dataset;
     use super::*;
+    use crate::rows::data::Dataset;
 
     /// Sums of magnitudes would show what the parties add that raise the weight, and often that is a single party.
     #[test]

@@ -10,10 +10,10 @@ use quorate_protocols::policy::Unit;
 use quorate_protocols::workload::{StepSpec, TrainSpec};
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::features::Design;
 use super::local::trained;
 use super::model::{Net, decode};
+use crate::rows::data::Dataset;
 
 /// Fractional bits of a clipped value. Each is rounded towards 0, so that no norm grows, and sums are
 /// exact in any order.

@@ -19,13 +19,13 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::learner::{Model, RoundInput, contribute};
 use super::features::Design;
 use super::local::{mean_loss, shuffle};
 use super::model::{Net, clipped, decode};
 use crate::draw::RandomDraws;
 use crate::job::{JobSpec, PrivacyTable};
+use crate::rows::data::Dataset;
 
 /// Rows of a step.
 const BATCH: usize = 32;
@@ -245,11 +245,11 @@ mod tests {
     use quorate_crypto::merkle::Hash;
     use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec};
 
-    use super::super::super::data::{Hints, infer_schema};
     use super::super::super::learner::learner;
     use super::super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::super::tests::data_file;
     use super::*;
+    use crate::rows::data::{Hints, infer_schema};
     use crate::table::Table;
 
     const TARGET: u32 = 9;

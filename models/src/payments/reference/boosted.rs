@@ -3,10 +3,10 @@
 use quorate_protocols::workload::{Column, ColumnKind, Schema};
 
 use crate::learn::LearnError;
-use crate::learn::data::Dataset;
 use crate::learn::local_trees::{LocalTrees, TreeShape};
 use crate::payments::binned::{BINS, BinnedColumn};
 use crate::payments::features::FeatureMatrix;
+use crate::rows::data::Dataset;
 
 /// Anomalies are rare, so a leaf with a few of them must count.
 const SHAPE: TreeShape = TreeShape { l2: 1.0, gamma: 0.0, ..TreeShape::CAUTIOUS };

@@ -10,8 +10,8 @@ use serde_json::Value;
 use crate::cores::on_all_cores;
 use crate::learn::LearnError;
 use crate::learn::boost::xgboost_file::XgboostFile;
-use crate::learn::data::{Dataset, real_value};
 use crate::learn::local_trees::{LocalTrees, TreeShape};
+use crate::rows::data::{Dataset, real_value};
 
 const THOROUGH: TreeShape = TreeShape { trees: 200, column_share: 0.6, ..TreeShape::CAUTIOUS };
 /// Candidates for a small table. Each ends early when more trees no longer help.

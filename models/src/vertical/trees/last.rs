@@ -20,11 +20,11 @@ use serde_json::Value;
 use super::TreeReasons;
 use super::blend::{BlendTrainer, TreeBlend};
 use crate::learn::LearnError;
-use crate::learn::data::{ColumnReader, Dataset, Table, real_value};
-use crate::learn::fit::readable_rows;
 use crate::learn::metrics::average_precision;
 use crate::learn::model_file::leanings;
 use crate::learn::plaintext_reference::alone;
+use crate::rows::data::{ColumnReader, Dataset, Table, real_value};
+use crate::rows::fit::readable_rows;
 use crate::vertical::block::fill_targets;
 use crate::vertical::fit::explained;
 

@@ -29,8 +29,8 @@ pub use last::{LastModel, LastModelGain, OTHERS};
 
 use super::part::outputs;
 use crate::learn::LearnError;
-use crate::learn::data::{ColumnReader, Table};
 use crate::learn::local_trees::xgboost_features;
+use crate::rows::data::{ColumnReader, Table};
 
 /// Share of a column's variance from which a score counts as giving the column away.
 const REVEALING: f64 = 0.5;

@@ -18,15 +18,15 @@ use quorate_protocols::sealed::{
 use quorate_protocols::workload::{BoostSpec, HistogramLayout};
 
 use super::super::super::LearnError;
-use super::super::super::blocks::BlockSource;
-use super::super::super::customers::{Customers, RowScore};
-use super::super::super::data::weigh_once;
 use super::super::block::BinnedBlock;
 use super::super::descent::Descent;
 use super::super::plan::{NodeRequest, list_values};
 use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, count_blocks, to_len};
 use crate::cores::on_all_cores;
+use crate::rows::blocks::BlockSource;
+use crate::rows::customers::{Customers, RowScore};
+use crate::rows::data::weigh_once;
 
 /// Bits that a party drops from its sums. Rare cases leave a negative row less than one unit.
 const FINE_BITS: u32 = 12;

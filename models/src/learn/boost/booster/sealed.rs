@@ -12,12 +12,9 @@ use quorate_protocols::sealed::{
 use quorate_protocols::workload::{BoostSpec, BoostStep, HistogramLayout};
 
 use super::super::super::LearnError;
-use super::super::super::blocks::BlockSource;
-use super::super::super::data::real_value;
 use super::super::super::error_table::find_error_cell;
 use super::super::super::held_out::Bins;
 use super::super::super::model::ROW_LOSS;
-use super::super::super::roles::{ONE_ROW, round_to_rows, weigh};
 use super::super::block::{BinnedBlock, count_row_bits};
 use super::super::joined::JoinedColumns;
 use super::super::plan::NodeRequest;
@@ -25,6 +22,9 @@ use super::super::sample::SampleRule;
 use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, judge_row, to_len};
 use crate::cores::sum_on_cores;
+use crate::rows::blocks::BlockSource;
+use crate::rows::data::real_value;
+use crate::rows::roles::{ONE_ROW, round_to_rows, weigh};
 
 /// G, H and the rows of each cell of all columns.
 type Histogram = Vec<[i64; 3]>;

@@ -6,13 +6,13 @@ use quorate_protocols::workload::{Buckets, ColumnKind, DEFAULT_CODE, Missing, Re
 use serde_json::{Value, json};
 
 use super::super::super::continued::continued;
-use super::super::super::data::{Hints, Table, infer_schema};
 use super::super::super::export::{DecisionTree, Holds, ModelSums, Test};
 use super::super::super::plaintext_reference::alone;
 use super::super::BinnedRows;
 use super::super::portable::portable;
 use super::super::{SCORE_UNIT, features};
 use super::*;
+use crate::rows::data::{Hints, Table, infer_schema};
 
 const ROWS: usize = 900;
 const CHANNELS: [&str; 3] = ["web", "shop", "phone"];

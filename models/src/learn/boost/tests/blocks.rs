@@ -2,8 +2,8 @@
 
 use super::sealed::seal;
 use super::*;
-use crate::learn::blocks::BlockSource;
-use crate::learn::table_read::TableRead;
+use crate::rows::blocks::BlockSource;
+use crate::rows::table_read::TableRead;
 
 /// Beyond 255 nodes, rows descend one by one.
 #[test]

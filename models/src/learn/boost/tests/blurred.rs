@@ -12,8 +12,8 @@ use quorate_protocols::workload::{Column, ColumnKind, Schema};
 
 use super::sealed::{score_rows, seal, thirds};
 use super::*;
-use crate::learn::data::{real_label, real_value};
 use crate::learn::plaintext_reference::{ValueSource, replay_sealed, replay_sealed_with};
+use crate::rows::data::{real_label, real_value};
 
 /// Returns the default trees for so many numeric columns.
 pub(super) fn make_trees(columns: usize, real: Option<RealTarget>) -> BoostSpec {

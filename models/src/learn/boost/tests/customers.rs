@@ -7,8 +7,8 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::blurred::make_trees;
 use super::private::{PrivateJob, subtract};
 use super::*;
-use crate::learn::blocks::{BlockSource, RowBlocks};
-use crate::learn::fit::FittedBlocks;
+use crate::rows::blocks::{BlockSource, RowBlocks};
+use crate::rows::fit::FittedBlocks;
 use crate::table::ReadOptions;
 
 /// The weight 1, and the width of a row's scores in `docs/spec/private.md`.

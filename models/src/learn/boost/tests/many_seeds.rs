@@ -10,8 +10,8 @@ use quorate_protocols::wire::Name;
 use super::blurred::{make_rows, make_trees, score_values};
 use super::sealed::{score_rows, seal};
 use super::*;
-use crate::learn::data::{real_label, real_value};
 use crate::learn::metrics::{auc, average_precision};
+use crate::rows::data::{real_label, real_value};
 
 /// Trains sealed trees in the clear, with all the noise of real servers. Also returns the
 /// validation that they open.

@@ -77,7 +77,7 @@ fn no_pair_of_rows_violates_a_constraint_and_the_trees_learn() {
     for is_real in [false, true] {
         let (plain, data) = draw_table(900, is_real);
         let truth = |label: &u32| match is_real {
-            true => 2.0 * crate::learn::data::real_value(*label),
+            true => 2.0 * crate::rows::data::real_value(*label),
             false => f64::from(*label),
         };
         let truth: Vec<f64> = data.labels.iter().map(truth).collect();

@@ -6,8 +6,8 @@ use quorate_protocols::workload::{Column, ColumnKind, ColumnRole, WeightBounds};
 use super::blurred::{make_rows, make_trees};
 use super::sample::SampleRule;
 use super::*;
-use crate::learn::blocks::BlockSource;
-use crate::learn::table_read::TableRead;
+use crate::rows::blocks::BlockSource;
+use crate::rows::table_read::TableRead;
 
 const ROWS: usize = 3000;
 

@@ -6,9 +6,9 @@ use quorate_protocols::internal::BLURRED_EDITION;
 use quorate_protocols::sealed::draw_candidates;
 
 use super::*;
-use crate::learn::blocks::BlockSource;
 use crate::learn::metrics::Metrics;
 use crate::learn::plaintext_reference::{ValueSource, replay_sealed, replay_sealed_with};
+use crate::rows::blocks::BlockSource;
 
 pub(super) fn seal(spec: BoostSpec, parties: u32) -> BoostSpec {
     let terms = JobTerms { parties, ..JobTerms::default() };
@@ -241,7 +241,7 @@ fn several_classes_and_a_number_are_learnt() {
     let truth: Vec<f64> = held_out
         .labels
         .iter()
-        .map(|label| 1_048_576.0 * crate::learn::data::real_value(*label))
+        .map(|label| 1_048_576.0 * crate::rows::data::real_value(*label))
         .collect();
     let error = |scores: Vec<f64>| {
         (scores.iter().zip(&truth).map(|(a, b)| (a - b).powi(2)).sum::<f64>() / truth.len() as f64)

@@ -6,12 +6,12 @@ use quorate_protocols::workload::{ColumnPart, Schema};
 use serde::Serialize;
 
 use super::super::super::LearnError;
-use super::super::super::data::Dataset;
 use super::super::super::metrics::auc;
 use super::super::super::model_file::ModelFile;
 use super::bins::{BinnedFeature, LEAST_GROUP};
 use super::trigger::find_triggers;
 use super::{ClusteredRows, LEAST_CLASS, Suspicion, cluster_rows, sample_classes};
+use crate::rows::data::Dataset;
 
 /// If a trigger needs a larger share of a class to be found, the check cannot judge that class.
 const JUDGED_SHARE: f64 = 1.0 / 3.0;

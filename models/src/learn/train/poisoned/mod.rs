@@ -31,7 +31,6 @@ use quorate_protocols::workload::{
 use serde::Serialize;
 
 use super::super::LearnError;
-use super::super::data::Dataset;
 use super::super::learner::Model;
 use super::super::metrics::auc;
 use super::super::model_file::ModelFile;
@@ -39,6 +38,7 @@ use super::super::plaintext_reference::alone;
 use super::features::Design;
 use super::model::{Net, decode};
 use crate::draw::RandomDraws;
+use crate::rows::data::Dataset;
 use bins::LEAST_GROUP;
 use trigger::MOST;
 

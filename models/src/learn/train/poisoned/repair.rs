@@ -7,11 +7,11 @@ use quorate_protocols::workload::{DEFAULT_CODE, Schema};
 use serde::Serialize;
 
 use super::super::super::LearnError;
-use super::super::super::data::Dataset;
 use super::super::super::learner::Model;
 use super::check::{check_labels, list_parts};
 use super::trigger::find_best_other;
 use super::{NetworkRows, Suspicion, sample_classes, train_network};
+use crate::rows::data::Dataset;
 
 /// Probability from which a row gets a class that differs from the class that its group resembles.
 const CERTAIN: f64 = 0.8;

@@ -15,16 +15,16 @@ use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema,
 };
 
-use super::LearnError;
 use super::blocks::BlockView;
 use super::data::{Dataset, NOT_COUNTED};
+use crate::error::LearnError;
 use crate::legacy::validation::ValidationRule;
 use crate::table::{Table, TimePart, meaning, name_key};
 
 /// Fractional bits of a weight.
 const WEIGHT_BITS: u32 = 16;
 /// The weight of a row that stands for itself.
-pub(super) const ONE_ROW: i64 = 1 << WEIGHT_BITS;
+pub(crate) const ONE_ROW: i64 = 1 << WEIGHT_BITS;
 
 /// Returns the role of each number of a row, or `None` for an input.
 fn list_roles(schema: &Schema) -> Vec<Option<&ColumnRole>> {
@@ -34,7 +34,7 @@ fn list_roles(schema: &Schema) -> Vec<Option<&ColumnRole>> {
 }
 
 /// Returns the rows of a block as [`keep_role_columns`] describes them.
-pub(super) fn read_roles(block: BlockView<'_>, schema: &Schema) -> Result<Dataset, LearnError> {
+pub(crate) fn read_roles(block: BlockView<'_>, schema: &Schema) -> Result<Dataset, LearnError> {
     let roles = list_roles(schema);
     block.read_labelled(&Vec::from_iter((0..roles.len()).filter(|at| roles[*at].is_some())))
 }
@@ -63,7 +63,7 @@ impl Dataset {
 
     /// Returns the label of each row, and its weight in units of [`ONE_ROW`].
     #[expect(clippy::cast_possible_truncation, reason = "weights are bounded")]
-    pub(super) fn weigh_labels(
+    pub(crate) fn weigh_labels(
         &self,
         schema: &Schema,
     ) -> impl Iterator<Item = (u32, i64)> + use<'_> {
@@ -73,7 +73,7 @@ impl Dataset {
 
     /// Returns the number of rows for which these rows stand, rounded up row by row. It bounds every weighted sum.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a cast saturates")]
-    pub(super) fn count_weighted(&self, schema: &Schema) -> u64 {
+    pub(crate) fn count_weighted(&self, schema: &Schema) -> u64 {
         let rows = self.list_weights(schema).zip(self.weighted_labels());
         rows.map(|(weight, (_, once))| (weight.ceil() as u64).max(once.unsigned_abs())).sum()
     }
@@ -90,7 +90,7 @@ impl Dataset {
     }
 
     /// Returns for each row whether its validation date is `first` or later. Rows without a date are used for training.
-    pub(super) fn choose_from(&self, schema: &Schema, first: f64) -> Option<Vec<bool>> {
+    pub(crate) fn choose_from(&self, schema: &Schema, first: f64) -> Option<Vec<bool>> {
         let dates = self.list_values(schema, |role| *role == ColumnRole::ValidationDate)?;
         Some(dates.map(|date| date >= first).collect())
     }
@@ -134,7 +134,7 @@ impl Dataset {
 }
 
 /// Returns the validation date of each row that counts. `roles` has only the [columns with a role](keep_role_columns).
-pub(super) fn list_dates(roles: &Dataset, schema: &Schema) -> Vec<f64> {
+pub(crate) fn list_dates(roles: &Dataset, schema: &Schema) -> Vec<f64> {
     let dates =
         roles.list_values(&keep_role_columns(schema), |role| *role == ColumnRole::ValidationDate);
     let rows = dates.into_iter().flatten().enumerate();
@@ -145,7 +145,7 @@ pub(super) fn list_dates(roles: &Dataset, schema: &Schema) -> Vec<f64> {
 ///
 /// # Security
 /// The date is infinite if ties allow only far fewer or more rows, or a column with one odd value would cut off that row.
-pub(super) fn find_newest(mut dates: Vec<f64>, permille: u16) -> f64 {
+pub(crate) fn find_newest(mut dates: Vec<f64>, permille: u16) -> f64 {
     let (all, wanted) = (dates.len(), dates.len() * usize::from(permille) / 1000);
     dates.retain(|date| !date.is_nan());
     dates.sort_unstable_by(|a, b| b.total_cmp(a));
@@ -175,12 +175,12 @@ pub(super) fn doubt_class_weights(roles: &Dataset, schema: &Schema) -> Option<St
 }
 
 /// Returns the column whose dates choose the validation rows.
-pub(super) fn find_date_column(schema: &Schema) -> Option<&str> {
+pub(crate) fn find_date_column(schema: &Schema) -> Option<&str> {
     schema.roles().find(|(_, role)| **role == ColumnRole::ValidationDate).map(|(name, _)| name)
 }
 
 /// Returns the schema with only the columns that have a role.
-pub(super) fn keep_role_columns(schema: &Schema) -> Schema {
+pub(crate) fn keep_role_columns(schema: &Schema) -> Schema {
     let columns = schema.columns.iter().filter(|column| column.role().is_some());
     Schema { columns: columns.cloned().collect(), ..schema.clone() }
 }
@@ -227,12 +227,12 @@ pub(crate) fn find_aimed_role(own: &Schema, job: &Schema) -> Option<String> {
 }
 
 /// Returns a whole number times a weight in units of [`ONE_ROW`].
-pub(super) const fn weigh(value: i64, weight: i64) -> i64 {
+pub(crate) const fn weigh(value: i64, weight: i64) -> i64 {
     (value * weight + ONE_ROW / 2) >> WEIGHT_BITS
 }
 
 /// Turns sums of weights into whole rows. Each cell rounds up from another fraction, so that the errors of many cells cancel.
-pub(super) fn round_to_rows(cells: &mut [i64]) {
+pub(crate) fn round_to_rows(cells: &mut [i64]) {
     // Multiples of the golden ratio spread evenly.
     const STEP: i64 = 40_503;
     for (cell, number) in cells.iter_mut().zip(0..) {
@@ -241,7 +241,7 @@ pub(super) fn round_to_rows(cells: &mut [i64]) {
 }
 
 /// Returns whether a job chooses its validation rows by the earlier rule, which numbers equal rows.
-pub(super) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
+pub(crate) fn numbers_equal_rows(spec: &BoostSpec) -> bool {
     spec.held_out_permille > 0
         && find_date_column(&spec.schema).is_none()
         && ValidationRule::of_trees(spec) == ValidationRule::ByPosition

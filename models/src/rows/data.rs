@@ -7,14 +7,14 @@ use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, Missing, Quantity, Schema, Workload,
 };
 
-pub use super::infer::{
+pub use crate::learn::infer::{
     Hints, INFERRED_CLASSES, INFERRED_LEVELS, Inferred, LeftOut, RESERVED, infer, infer_columns,
     infer_schema, infer_to_send,
 };
 pub use crate::table::{Table, is_missing, number};
 
-use super::LearnError;
 use super::role_column::read_role;
+use crate::error::LearnError;
 use crate::table::{
     Cell, CellValue, ColumnNumbers, Dates, DerivedTimes, LevelIndex, canonical, range,
 };
@@ -650,7 +650,7 @@ impl Dataset {
 
     /// Returns the rows that do not count, at most `most`, as if they did: with so many classes in turn. Learners that cannot
     /// mix them with others spend their time on them apart.
-    pub(super) fn idle(&self, most: usize, classes: usize) -> Self {
+    pub(crate) fn idle(&self, most: usize, classes: usize) -> Self {
         let rows = (0..self.rows).filter(|row| !self.is_counted(*row)).take(most);
         let mut idle = self.select(&rows.collect::<Vec<_>>());
         let in_turn = (0..classes.max(1)).cycle().map(|class| u32::try_from(class).unwrap_or(0));
@@ -659,24 +659,24 @@ impl Dataset {
     }
 
     /// The label of each row and what the row adds to a count: 1, or 0 if it does not count.
-    pub(super) fn weighted_labels(&self) -> impl Iterator<Item = (u32, i64)> + '_ {
+    pub(crate) fn weighted_labels(&self) -> impl Iterator<Item = (u32, i64)> + '_ {
         weigh_once(&self.labels)
     }
 
     /// The rows, some thousand at a time: what a model says of a row may take much more room than the row.
-    pub(super) fn batches(&self) -> impl Iterator<Item = Self> {
+    pub(crate) fn batches(&self) -> impl Iterator<Item = Self> {
         let starts = (0..self.rows).step_by(BATCH);
         starts.map(|first| self.select(&(first..self.rows.min(first + BATCH)).collect::<Vec<_>>()))
     }
 
     /// The rows with their first numbers and levels only.
-    pub(super) fn first_columns(&self, numbers: usize, levels: usize) -> Self {
+    pub(crate) fn first_columns(&self, numbers: usize, levels: usize) -> Self {
         let first = |count: usize| (0..count).collect::<Vec<_>>();
         self.with_columns(&first(numbers), &first(levels))
     }
 
     /// Returns the rows with the numbers and levels at these places only.
-    pub(super) fn with_columns(&self, numbers: &[usize], levels: &[usize]) -> Self {
+    pub(crate) fn with_columns(&self, numbers: &[usize], levels: &[usize]) -> Self {
         fn chosen<T: Copy>(values: &[T], rows: usize, places: &[usize]) -> Vec<T> {
             let all = (values.len() / rows.max(1)).max(1);
             let of_row =
@@ -711,7 +711,7 @@ impl Dataset {
 }
 
 /// As [`Dataset::weighted_labels`].
-pub(super) fn weigh_once(labels: &[u32]) -> impl Iterator<Item = (u32, i64)> + '_ {
+pub(crate) fn weigh_once(labels: &[u32]) -> impl Iterator<Item = (u32, i64)> + '_ {
     labels.iter().map(|label| match *label {
         NOT_COUNTED => (0, 0),
         label => (label, 1),
@@ -719,7 +719,7 @@ pub(super) fn weigh_once(labels: &[u32]) -> impl Iterator<Item = (u32, i64)> + '
 }
 
 /// The label of a target that is u.
-pub(super) fn real_label(u: f64) -> u32 {
+pub(crate) fn real_label(u: f64) -> u32 {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "from 0 to 2^21")]
     let step = ((u + 1.0) * REAL_STEPS).round_ties_even() as u32;
     step

@@ -5,13 +5,13 @@ use core::hint::select_unpredictable;
 use quorate_protocols::workload::{Column, ColumnKind, ColumnRole, Schema, Workload};
 use serde::{Deserialize, Serialize};
 
-use super::LearnError;
 use super::blocks::{RowBlocks, count_block_rows};
 use super::data::{
     ColumnReader, Dataset, NOT_COUNTED, UnusableValues, no_class, nothing, real_label,
 };
 use super::roles::keep_role_columns;
 use crate::cores::map_on_cores;
+use crate::error::LearnError;
 use crate::scratch::{Piece, Scratch};
 use crate::table::{LARGE_TABLE_CELLS, LevelIndex, Table};
 
@@ -27,13 +27,13 @@ pub(crate) struct TableRead {
     /// The rows. One that has no class does not count.
     pub(crate) rows: RowBlocks,
     /// The same rows with only the [columns that have a role](keep_role_columns).
-    pub(super) roles: Dataset,
-    pub(super) summary: ReadSummary,
+    pub(crate) roles: Dataset,
+    pub(crate) summary: ReadSummary,
 }
 
 /// What the owner of some rows should know of them. It adds up over shards.
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct ReadSummary {
+pub(crate) struct ReadSummary {
     pub(super) rows: usize,
     /// Rows that have a label, and those of them that also have a weight.
     labelled: usize,
@@ -113,12 +113,12 @@ impl TableRead {
     }
 
     #[cfg(test)]
-    pub(super) fn on_disk(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
+    pub(crate) fn on_disk(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
         Self::read(table, workload, |_| Scratch::on_disk())
     }
 
     /// As [`TableRead::new`], for rows that are needed only for a moment.
-    pub(super) fn in_memory(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
+    pub(crate) fn in_memory(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
         Self::read(table, workload, |_| Scratch::default())
     }
 
@@ -203,7 +203,7 @@ impl TableRead {
     }
 
     /// Keeps only these ascending rows.
-    pub(super) fn retain(&mut self, rows: &[usize]) {
+    pub(crate) fn retain(&mut self, rows: &[usize]) {
         self.roles = self.roles.select(rows);
         self.rows.retain(rows, self.roles.count());
     }

@@ -2,7 +2,7 @@
 
 use quorate_protocols::workload::ColumnRole;
 
-use super::LearnError;
+use crate::error::LearnError;
 use crate::table::{CellValue, Table};
 
 /// Returns the value that each row of `table` has for a role.

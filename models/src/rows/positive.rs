@@ -10,7 +10,7 @@ use std::fmt;
 
 use quorate_protocols::workload::Schema;
 
-use super::LearnError;
+use crate::error::LearnError;
 use crate::remark::{Remark, RemarkKind};
 use crate::table::{Cell, LevelIndex, folded, list_names, number};
 use crate::words::{figure, swap_line};

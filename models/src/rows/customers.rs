@@ -12,10 +12,10 @@ use crate::table::{Table, shown};
 
 /// What a row adds to a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct RowScore {
+pub(crate) struct RowScore {
     /// The node, or the class and leaf. It is below [`MOST_PLACES`].
-    pub(super) place: usize,
-    pub(super) units: i64,
+    pub(crate) place: usize,
+    pub(crate) units: i64,
 }
 
 /// Both classes in each leaf of the deepest private trees.
@@ -74,7 +74,7 @@ impl Customers {
     ///
     /// Counts are whole numbers. Fractions of a row would be rounded, and could move every cell that
     /// they touch by a whole row.
-    pub(super) fn keep_one_row(&self, counts: &mut [bool]) {
+    pub(crate) fn keep_one_row(&self, counts: &mut [bool]) {
         for (rows, draw) in self.rows.iter().zip(&self.draws) {
             let counted = Vec::from_iter(rows.iter().copied().filter(|row| counts[*row]));
             let chosen = draw.checked_rem(counted.len() as u64);
@@ -84,7 +84,7 @@ impl Customers {
 
     /// Scales down the scores of each customer, until the sums of their absolute values by place
     /// have a Euclidean length of at most `limit`.
-    pub(super) fn clip(&self, scores: &mut [RowScore], limit: u32) {
+    pub(crate) fn clip(&self, scores: &mut [RowScore], limit: u32) {
         let mut sums = [0u128; MOST_PLACES];
         for rows in &self.rows {
             for score in rows.iter().map(|row| scores[*row]) {

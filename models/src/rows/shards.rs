@@ -7,7 +7,7 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::Workload;
 use serde::{Deserialize, Serialize};
 
-use super::LearnError;
+use crate::error::LearnError;
 use crate::table::shards::Shards;
 
 /// What a learner asks of each shard.
@@ -24,11 +24,11 @@ pub(crate) enum ShardTask {
 /// Which rows a job counts.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct RowChoice {
-    pub(super) workload: Workload,
+    pub(crate) workload: Workload,
     /// The rows that each shard keeps, unless all do.
-    pub(super) kept: Option<Vec<Vec<usize>>>,
+    pub(crate) kept: Option<Vec<Vec<usize>>>,
     /// The first date of the validation rows, if dates choose them.
-    pub(super) newest: Option<f64>,
+    pub(crate) newest: Option<f64>,
 }
 
 /// A task on the rows of a [`RowChoice`].
@@ -43,7 +43,7 @@ pub(crate) enum RowTask {
 }
 
 /// The rows of a job in all shards.
-pub(super) struct ShardedRows {
+pub(crate) struct ShardedRows {
     pub(super) shards: Shards,
     pub(super) choice: RowChoice,
     pub(super) rows: usize,
@@ -51,7 +51,7 @@ pub(super) struct ShardedRows {
 
 impl ShardedRows {
     /// Returns the sum of the shards' words.
-    pub(super) fn sum(&self, task: RowTask) -> Result<Vec<i64>, LearnError> {
+    pub(crate) fn sum(&self, task: RowTask) -> Result<Vec<i64>, LearnError> {
         let mut sum = Vec::<i64>::new();
         self.shards.run(ShardTask::Count(self.choice.clone(), task), |own: Vec<i64>| {
             sum.resize(own.len(), 0);

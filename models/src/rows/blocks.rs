@@ -7,48 +7,48 @@ use std::sync::OnceLock;
 use quorate_protocols::model::ModelState;
 use zeroize::Zeroizing;
 
-use super::LearnError;
 use super::customers::Customers;
 use super::data::Dataset;
 use super::shards::{RowTask, ShardedRows};
 use crate::cores::{on_all_cores, sum_on_cores};
+use crate::error::LearnError;
 use crate::scratch::{Piece, Scratch};
 
 /// Rows that are scored to learn how many cases a joint model expects.
-pub(super) const MOST_SCORED: usize = 20_000;
+pub(crate) const MOST_SCORED: usize = 20_000;
 
 /// Most rows of a [sample](RowBlocks::sample).
 const SAMPLE_ROWS: usize = 1 << 17;
 
 /// Returns the rows of a block with so many columns. In bins, a block fits the second cache of a processor.
-pub(super) fn count_block_rows(columns: usize) -> usize {
+pub(crate) fn count_block_rows(columns: usize) -> usize {
     ((1 << 19) / columns.max(1)).clamp(1 << 10, 1 << 14)
 }
 
 /// The rows of a table as a job reads them.
 #[derive(Default)]
 pub struct RowBlocks {
-    pub(super) scratch: Scratch,
+    pub(crate) scratch: Scratch,
     /// For each column, the little-endian values of each block.
-    pub(super) numbers: Vec<Vec<Piece>>,
-    pub(super) levels: Vec<Vec<Piece>>,
-    pub(super) labels: Vec<Piece>,
+    pub(crate) numbers: Vec<Vec<Piece>>,
+    pub(crate) levels: Vec<Vec<Piece>>,
+    pub(crate) labels: Vec<Piece>,
     /// Rows of each block.
-    pub(super) sizes: Vec<usize>,
+    pub(crate) sizes: Vec<usize>,
     /// Rows that count.
-    pub(super) counted: usize,
+    pub(crate) counted: usize,
     /// The rows that each block keeps, unless it keeps all.
-    pub(super) kept: Option<Vec<Vec<usize>>>,
-    pub(super) joined: OnceLock<Dataset>,
-    pub(super) sample: OnceLock<Dataset>,
+    pub(crate) kept: Option<Vec<Vec<usize>>>,
+    pub(crate) joined: OnceLock<Dataset>,
+    pub(crate) sample: OnceLock<Dataset>,
     /// All rows, if the blocks hold only a sample of them.
-    pub(super) sharded: Option<ShardedRows>,
+    pub(crate) sharded: Option<ShardedRows>,
     /// The first date of the validation rows. That of a shard follows from the whole table.
-    pub(super) newest: Option<f64>,
+    pub(crate) newest: Option<f64>,
     /// The rows by customer, if private trees hide whole customers.
-    pub(super) customers: Option<Customers>,
+    pub(crate) customers: Option<Customers>,
     /// The secret from which sealed trees draw their samples. Without it, all rows count.
-    pub(super) lots: Option<Zeroizing<[u8; 32]>>,
+    pub(crate) lots: Option<Zeroizing<[u8; 32]>>,
 }
 
 impl RowBlocks {
@@ -76,7 +76,7 @@ impl RowBlocks {
     }
 
     /// Returns the words of the round that starts from `state`: those of the shards, or else what `sum` finds in the blocks.
-    pub(super) fn sum_round(
+    pub(crate) fn sum_round(
         &self,
         state: &ModelState,
         sum: impl FnOnce(BlockSource<'_>) -> Result<Vec<i64>, LearnError>,
@@ -144,7 +144,7 @@ impl RowBlocks {
     }
 
     /// Returns all rows, which then stay in memory.
-    pub(super) fn join(&self) -> Result<&Dataset, LearnError> {
+    pub(crate) fn join(&self) -> Result<&Dataset, LearnError> {
         self.remember(&self.joined, 1)
     }
 
@@ -183,14 +183,14 @@ impl RowBlocks {
 
 /// Rows that can be read block by block.
 #[derive(Clone, Copy)]
-pub(super) enum BlockSource<'a> {
+pub(crate) enum BlockSource<'a> {
     Whole(&'a Dataset),
     Stored(&'a RowBlocks),
 }
 
 impl<'a> BlockSource<'a> {
     /// Returns the rows of each block.
-    pub(super) fn list_sizes(self) -> Vec<usize> {
+    pub(crate) fn list_sizes(self) -> Vec<usize> {
         match self {
             Self::Whole(data) => {
                 let size = count_block_rows(data.count_columns());
@@ -200,26 +200,26 @@ impl<'a> BlockSource<'a> {
         }
     }
 
-    pub(super) const fn is_on_disk(self) -> bool {
+    pub(crate) const fn is_on_disk(self) -> bool {
         matches!(self, Self::Stored(rows) if rows.scratch.has_file())
     }
 
     /// Returns the first date of the validation rows, if it is known.
-    pub(super) const fn find_newest(self) -> Option<f64> {
+    pub(crate) const fn find_newest(self) -> Option<f64> {
         match self {
             Self::Whole(_) => None,
             Self::Stored(rows) => rows.newest,
         }
     }
 
-    pub(super) const fn find_customers(self) -> Option<&'a Customers> {
+    pub(crate) const fn find_customers(self) -> Option<&'a Customers> {
         match self {
             Self::Whole(_) => None,
             Self::Stored(rows) => rows.customers.as_ref(),
         }
     }
 
-    pub(super) fn find_lots(self) -> Option<&'a [u8; 32]> {
+    pub(crate) fn find_lots(self) -> Option<&'a [u8; 32]> {
         match self {
             Self::Whole(_) => None,
             Self::Stored(rows) => rows.lots.as_deref(),
@@ -227,7 +227,7 @@ impl<'a> BlockSource<'a> {
     }
 
     /// Returns the result of each block.
-    pub(super) fn map<T: Send>(
+    pub(crate) fn map<T: Send>(
         self,
         work: impl Fn(BlockView<'a>) -> Result<T, LearnError> + Sync,
     ) -> Result<Vec<T>, LearnError> {
@@ -238,7 +238,7 @@ impl<'a> BlockSource<'a> {
     }
 
     /// Returns the sum of what the blocks add to `len` words.
-    pub(super) fn sum(
+    pub(crate) fn sum(
         self,
         len: usize,
         add: impl Fn(BlockView<'a>, &mut [i64]) -> Result<(), LearnError> + Sync,
@@ -255,9 +255,9 @@ impl<'a> BlockSource<'a> {
 
 /// One block, which can be read as a whole or by columns. A column fits the cache of a processor.
 #[derive(Clone, Copy)]
-pub(super) struct BlockView<'a> {
+pub(crate) struct BlockView<'a> {
     source: BlockSource<'a>,
-    pub(super) number: usize,
+    pub(crate) number: usize,
 }
 
 impl<'a> BlockView<'a> {
@@ -266,7 +266,7 @@ impl<'a> BlockView<'a> {
         self.number * size..data.rows.min((self.number + 1) * size)
     }
 
-    pub(super) fn load(self) -> Result<Cow<'a, Dataset>, LearnError> {
+    pub(crate) fn load(self) -> Result<Cow<'a, Dataset>, LearnError> {
         Ok(match self.source {
             BlockSource::Stored(rows) => Cow::Owned(rows.load(self.number, (0, 1))?),
             BlockSource::Whole(data) if self.find_rows(data).len() == data.rows => {
@@ -279,7 +279,7 @@ impl<'a> BlockView<'a> {
     }
 
     /// Returns whether a row has so many numbers and levels.
-    pub(super) const fn has_shape(self, numbers: usize, levels: usize) -> bool {
+    pub(crate) const fn has_shape(self, numbers: usize, levels: usize) -> bool {
         match self.source {
             BlockSource::Stored(rows) => {
                 rows.numbers.len() == numbers && rows.levels.len() == levels
@@ -296,7 +296,7 @@ impl<'a> BlockView<'a> {
         self.find_rows(data).map(|row| values[row * width + place]).collect()
     }
 
-    pub(super) fn read_numbers(self, place: usize) -> Result<Vec<f64>, LearnError> {
+    pub(crate) fn read_numbers(self, place: usize) -> Result<Vec<f64>, LearnError> {
         match self.source {
             BlockSource::Stored(rows) => {
                 rows.read((&rows.numbers[place], self.number), (0, 1), f64::from_le_bytes)
@@ -305,7 +305,7 @@ impl<'a> BlockView<'a> {
         }
     }
 
-    pub(super) fn read_levels(self, place: usize) -> Result<Vec<u32>, LearnError> {
+    pub(crate) fn read_levels(self, place: usize) -> Result<Vec<u32>, LearnError> {
         match self.source {
             BlockSource::Stored(rows) => {
                 rows.read((&rows.levels[place], self.number), (0, 1), u32::from_le_bytes)
@@ -315,7 +315,7 @@ impl<'a> BlockView<'a> {
     }
 
     /// Returns the rows with only their labels and the numbers at these places.
-    pub(super) fn read_labelled(self, numbers: &[usize]) -> Result<Dataset, LearnError> {
+    pub(crate) fn read_labelled(self, numbers: &[usize]) -> Result<Dataset, LearnError> {
         let labels = match self.source {
             BlockSource::Stored(rows) => {
                 rows.read((&rows.labels, self.number), (0, 1), u32::from_le_bytes)?
@@ -343,7 +343,7 @@ impl Dataset {
         (self.numeric.len() + self.levels.len()) / self.rows.max(1)
     }
 
-    pub(super) fn append(&mut self, other: Self) {
+    pub(crate) fn append(&mut self, other: Self) {
         self.rows += other.rows;
         self.numeric.extend(other.numeric);
         self.levels.extend(other.levels);
@@ -352,7 +352,7 @@ impl Dataset {
 }
 
 /// Splits the words of a round into the row count, which is the last of them, and the rest.
-pub(super) fn split_count(mut words: Vec<i64>) -> (u64, Vec<i64>) {
+pub(crate) fn split_count(mut words: Vec<i64>) -> (u64, Vec<i64>) {
     (words.pop().unwrap_or(0).cast_unsigned(), words)
 }
 

@@ -22,7 +22,6 @@ use quorate_protocols::policy::Unit;
 use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{Column, Schema, Workload, WorkloadKind};
 
-use super::LearnError;
 use super::blocks::{BlockSource, BlockView, RowBlocks, deal_rows};
 use super::customers::Customers;
 use super::data::{ColumnReader, Dataset, UnusableValues};
@@ -32,6 +31,7 @@ use super::roles::{doubt_class_weights, find_date_column, find_newest, list_date
 use super::shards::{RowChoice, ShardTask, ShardedRows};
 use super::table_read::{ReadSummary, TableRead};
 use super::units::doubt_reaches;
+use crate::error::LearnError;
 use crate::remark::{Remark, into_texts};
 use crate::table::Table;
 
@@ -260,7 +260,7 @@ fn settle_dates(read: &mut TableRead, workload: &Workload) -> Result<Option<Stri
 /// # Security
 /// If as many rows as the limit were drawn, a job whose limit is one below the size of a table
 /// would leave out a single row, and the difference to a job with a larger limit would show it.
-pub(super) const fn drawn_rows(most: u64) -> u64 {
+pub(crate) const fn drawn_rows(most: u64) -> u64 {
     match (most - most / 4).checked_ilog2() {
         Some(power) => 1 << power,
         None => 0,
@@ -269,7 +269,7 @@ pub(super) const fn drawn_rows(most: u64) -> u64 {
 
 /// Whether all rounds are clipped sums of records, which have their own limit and mostly carry
 /// noise. A fair training counts rows first.
-pub(super) fn clips_records(workload: &Workload) -> bool {
+pub(crate) fn clips_records(workload: &Workload) -> bool {
     let steps = workload.train().and_then(|train| train.steps);
     steps.is_some_and(|steps| steps.unit == Unit::Record) && !workload.is_fair()
 }
@@ -306,7 +306,7 @@ pub(crate) fn key(parts: &[&[u8]]) -> u64 {
 /// The hash of each row's content, and whether the row counts.
 type HashedRows = (Vec<u64>, Vec<bool>);
 
-pub(super) fn hash_rows(read: &TableRead, seed: &[u8; 32]) -> Result<HashedRows, LearnError> {
+pub(crate) fn hash_rows(read: &TableRead, seed: &[u8; 32]) -> Result<HashedRows, LearnError> {
     let hash = |block: BlockView<'_>| {
         let (data, mut content) = (block.load()?, Vec::new());
         let keys = (0..data.rows).map(|row| key(&[seed, data.encode_row(row, &mut content)]));
