@@ -15,7 +15,7 @@ use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, Workload};
 use quorate_protocols::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, sealed, threshold};
 
 use super::general_keys::GeneralKeys;
-use crate::learn::identifiers::refuse_identifiers;
+use crate::schema_file::inference::identifiers::refuse_identifiers;
 
 const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the \
     job's creator and every party rebuild the rows of a rare class, such as frauds";

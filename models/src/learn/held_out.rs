@@ -599,7 +599,7 @@ mod tests {
     use super::super::tests::toy;
     use super::*;
     use crate::legacy::validation::seed_validation_by_values;
-    use crate::rows::data::{Hints, infer_schema};
+    use crate::schema_file::inference::infer::{Hints, infer_schema};
 
     fn spec(model: ModelSpec, classes: u32, rows: u32) -> (EvaluatedSpec, Dataset) {
         let table = toy(rows, classes);

@@ -17,10 +17,7 @@ pub mod counts;
 mod error_table;
 pub mod evaluate;
 pub mod export;
-mod far_codes;
 pub mod held_out;
-pub mod identifiers;
-pub mod infer;
 pub mod learner;
 pub mod local_trees;
 pub mod metrics;
@@ -58,12 +55,22 @@ mod odd_table_tests;
 mod tests;
 
 pub use crate::error::LearnError;
-pub use crate::rows::{data, fit, positive, split};
+pub use crate::rows::{fit, positive, split};
+pub use crate::schema_file::inference::{identifiers, infer};
 pub use train::{features, model, newton, pooled, steps};
 
 /// Reports how far long work has come.
 pub mod progress {
     pub use crate::progress::*;
+}
+
+/// Rows as a schema sees them.
+pub mod data {
+    pub use crate::rows::data::*;
+    pub use crate::schema_file::inference::infer::{
+        Hints, INFERRED_CLASSES, INFERRED_LEVELS, Inferred, LeftOut, RESERVED, infer,
+        infer_columns, infer_schema, infer_to_send,
+    };
 }
 
 /// The name of [`cleartext`] in the released version.

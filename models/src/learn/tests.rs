@@ -19,8 +19,9 @@ use super::model::Net;
 use super::plaintext_reference::{FrozenSet, alone, plain_sum, replay};
 use super::pooled::{export_model_json, pooled_logistic};
 use super::train::contribution;
-use crate::rows::data::{Dataset, Hints, NOT_COUNTED, Table, infer_schema};
+use crate::rows::data::{Dataset, NOT_COUNTED, Table};
 use crate::rows::split::{PartySplit, hold_out, share_out};
+use crate::schema_file::inference::infer::{Hints, infer_schema};
 
 const JOB: Hash = Hash([9; 32]);
 

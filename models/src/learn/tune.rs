@@ -346,8 +346,8 @@ mod tests {
     };
 
     use super::*;
-    use crate::rows::data::{Hints, infer_schema};
     use crate::rows::split::{PartySplit, share_out};
+    use crate::schema_file::inference::infer::{Hints, infer_schema};
     use crate::table::Table;
 
     const BOOST: [(TuneKey, [f64; 2]); 3] = [

@@ -11,11 +11,11 @@ use quorate_protocols::workload::{BoostSpec, JobTerms, Workload};
 
 use crate::draw::RandomDraws;
 use crate::learn::choice::trial::train_in_clear;
-use crate::learn::infer::Hints;
 use crate::learn::model_file::ModelFile;
 use crate::rows::fit::FittedBlocks;
 use crate::sample_jobs::name;
 use crate::schema_file::SchemaDocument;
+use crate::schema_file::inference::infer::Hints;
 use crate::table::{ReadOptions, Reading, Table};
 
 const HEADER: &str = "id,date,amount,hour,age,limit,merchant,refund,note,fraud";

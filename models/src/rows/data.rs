@@ -7,10 +7,6 @@ use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, Missing, Quantity, Schema, Workload,
 };
 
-pub use crate::learn::infer::{
-    Hints, INFERRED_CLASSES, INFERRED_LEVELS, Inferred, LeftOut, RESERVED, infer, infer_columns,
-    infer_schema, infer_to_send,
-};
 pub use crate::table::{Table, is_missing, number};
 
 use super::role_column::read_role;

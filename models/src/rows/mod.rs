@@ -5,7 +5,7 @@
 
 pub(crate) mod blocks;
 pub(crate) mod customers;
-pub mod data;
+pub(crate) mod data;
 pub mod fit;
 pub mod positive;
 pub(crate) mod role_column;

@@ -12,8 +12,8 @@ use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, MAX_LEVELS, Missing, Quantity, Schema,
 };
 
+use super::inference::identifiers::IdentifierKind;
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
-use crate::learn::identifiers::IdentifierKind;
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::rows::units::FEW_LEVELS;
 use crate::table::{TimePart, folded, meaning, name_key, natural_order};

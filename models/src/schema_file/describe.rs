@@ -8,12 +8,12 @@
 use quorate_protocols::internal::{Clock, ColumnTraits};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS};
 
-use super::{PartySchema, SchemaDocument};
-use crate::error::LearnError;
-use crate::learn::infer::{
+use super::inference::infer::{
     Hints, INFERRED_CLASSES, LeftOut, SENT_CLASS_ROWS, SENT_LEVEL_ROWS, describe_unlabelled,
     find_sent_range, infer_sent_columns, into_released, list_numbers,
 };
+use super::{PartySchema, SchemaDocument};
+use crate::error::LearnError;
 use crate::remark::{InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind};
 use crate::table::{DeclaredType, Table, number};
 

@@ -8,6 +8,7 @@ pub(crate) mod agreement;
 mod customer;
 pub(crate) mod describe;
 pub(crate) mod document;
+pub(crate) mod inference;
 pub(crate) mod keys;
 pub(crate) mod reading;
 mod released;
@@ -25,11 +26,11 @@ use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS, Schema};
 use serde::{Deserialize, Serialize};
 
 use crate::error::LearnError;
-use crate::learn::infer::{
-    Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
-};
 use crate::remark::InferenceReport;
 use crate::rows::positive::{PositiveClass, choose_positive};
+use crate::schema_file::inference::infer::{
+    Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
+};
 use crate::table::{
     OwnColumns, ReadOptions, Reading, Table, TimePart, meaning, name_key, one_line,
 };

@@ -6,9 +6,9 @@ use std::path::Path;
 use quorate_protocols::workload::{Column, Schema};
 use serde::{Deserialize, Serialize};
 
+use super::inference::infer::{Hints, LeftOut};
 use super::{AgreedSchema, Conflict, PartySchema, agree_on};
 use crate::error::LearnError;
-use crate::rows::data::{Hints, LeftOut};
 use crate::rows::positive::choose_positive;
 use crate::table::{OwnColumns, Table};
 

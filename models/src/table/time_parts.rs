@@ -288,8 +288,8 @@ mod tests {
     use quorate_protocols::workload::Schema;
 
     use super::*;
-    use crate::learn::infer::Hints;
     use crate::rows::data::Dataset;
+    use crate::schema_file::inference::infer::Hints;
     use crate::schema_file::{PartySchema, agree_on};
     use crate::scoring::RowsToScore;
     use crate::table::{ReadOptions, Reading};

@@ -212,8 +212,8 @@ mod tests {
     use quorate_protocols::workload::{Block, ColumnKind, LabelPrivacy, TargetKind, VerticalModel};
 
     use super::*;
-    use crate::learn::infer::Hints;
     use crate::schema_file::PartySchema;
+    use crate::schema_file::inference::infer::Hints;
     use crate::table::{Decimal, ReadOptions};
 
     fn spec(max_rows: u64) -> VerticalSpec {

@@ -32,11 +32,12 @@ use super::choice::trial::evaluate;
 use super::model_document::{Adaptation, Candidate, ModelDocument, Provenance};
 use super::model_file::{FORMAT, ModelFile, leanings};
 use crate::remark::{OmittedColumn, Remark, RemarkKind};
-use crate::rows::data::{Dataset, Hints, UnusableValues};
+use crate::rows::data::{Dataset, UnusableValues};
 use crate::rows::fit::Fitted;
 use crate::rows::units::is_mostly_lost;
 use crate::schema_file::SchemaDocument;
 use crate::schema_file::describe::infer_schema_file;
+use crate::schema_file::inference::infer::Hints;
 use crate::table::{ReadOptions, Table, TableOrigin, name_key};
 
 /// The share of a table that judges the candidates.

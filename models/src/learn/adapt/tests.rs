@@ -10,7 +10,7 @@ use super::super::metrics::average_precision;
 use super::super::plaintext_reference::alone;
 use super::super::reasons::Reasons;
 use super::*;
-use crate::rows::data::infer_schema;
+use crate::schema_file::inference::infer::infer_schema;
 
 /// Payments whose fraud depends on the shared columns, and on `device`, which the joint model lacks.
 fn payments(seed: u64, rows: usize) -> String {

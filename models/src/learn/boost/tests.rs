@@ -24,7 +24,7 @@ use super::*;
 use crate::learn::held_out::Evaluation;
 use crate::learn::model_document::{ModelDocument, ModelOrigin};
 use crate::learn::model_file::ModelFile;
-use crate::rows::data::{Hints, infer_schema};
+use crate::schema_file::inference::infer::{Hints, infer_schema};
 use crate::table::Table;
 
 impl BinnedRows {

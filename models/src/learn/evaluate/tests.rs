@@ -15,7 +15,7 @@ use super::super::plaintext_reference::alone;
 use super::super::tests::toy;
 use super::wanted::GroupingRule;
 use super::*;
-use crate::rows::data::{Hints, infer_schema};
+use crate::schema_file::inference::infer::{Hints, infer_schema};
 use crate::table::Table;
 use crate::words::OTHER;
 

@@ -137,7 +137,7 @@ mod tests {
     use super::super::super::plaintext_reference::alone;
     use super::super::super::tests::data_file;
     use super::*;
-    use crate::rows::data::{Hints, infer_schema};
+    use crate::schema_file::inference::infer::{Hints, infer_schema};
     use crate::table::Table;
 
     #[test]

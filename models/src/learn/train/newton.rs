@@ -80,7 +80,7 @@ mod tests {
     use super::super::super::tests::toy;
     use super::super::{Proximal, contribution, minimise};
     use super::*;
-    use crate::rows::data::{Hints, infer_schema};
+    use crate::schema_file::inference::infer::{Hints, infer_schema};
 
     /// Parties that differ come to the weights that all rows in one place have, in few rounds, and then stop.
     #[test]

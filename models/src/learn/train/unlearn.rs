@@ -249,7 +249,7 @@ mod tests {
     use super::super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::super::tests::data_file;
     use super::*;
-    use crate::rows::data::{Hints, infer_schema};
+    use crate::schema_file::inference::infer::{Hints, infer_schema};
     use crate::table::Table;
 
     const TARGET: u32 = 9;

@@ -12,7 +12,8 @@ use super::super::BinnedRows;
 use super::super::portable::portable;
 use super::super::{SCORE_UNIT, features};
 use super::*;
-use crate::rows::data::{Hints, Table, infer_schema};
+use crate::rows::data::Table;
+use crate::schema_file::inference::infer::{Hints, infer_schema};
 
 const ROWS: usize = 900;
 const CHANNELS: [&str; 3] = ["web", "shop", "phone"];

@@ -1,6 +1,6 @@
 use super::super::super::tests::data_file;
 use super::*;
-use crate::rows::data::{Hints, infer_schema};
+use crate::schema_file::inference::infer::{Hints, infer_schema};
 use crate::table::Table;
 
 fn table(name: &str, target: &str, rows: usize) -> (Schema, Dataset) {

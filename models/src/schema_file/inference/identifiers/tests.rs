@@ -4,8 +4,8 @@ use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workloa
 
 use super::*;
 use crate::draw::RandomDraws;
-use crate::learn::infer::Hints;
 use crate::schema_file::PartySchema;
+use crate::schema_file::inference::infer::Hints;
 use crate::table::Table;
 
 const ROWS: usize = 1500;

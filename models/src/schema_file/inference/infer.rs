@@ -11,10 +11,10 @@ use quorate_protocols::workload::{
     Column, ColumnKind, MAX_LEVELS, MAX_NAME_BYTES, Missing, Quantity, Schema,
 };
 
-use super::LearnError;
 use super::far_codes::pull_in_codes;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, names_groups, reason, without_identifiers};
+use crate::error::LearnError;
 use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, into_texts,
 };
