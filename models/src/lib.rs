@@ -5,6 +5,7 @@
 mod cores;
 mod draw;
 mod error;
+mod export;
 mod input_check;
 #[doc(hidden)]
 pub mod internal;

@@ -6,12 +6,12 @@ use quorate_protocols::workload::{BayesSpec, ColumnPart, TableSpec, TreeSpec};
 use serde_json::{Value, json};
 
 use super::LearnError;
-use super::export::{
-    DecisionTree, LinkFunction, ModelSums, PortableModel, edge_where, portable_columns,
-};
 use super::learner::{Learner, Model, NewLearner, RoundInput};
 use super::metrics::strongest;
 use super::model_file::ModelFile;
+use crate::export::{
+    DecisionTree, LinkFunction, ModelSums, PortableModel, edge_where, portable_columns,
+};
 use crate::rows::data::Dataset;
 
 /// A party that counts for a decision tree.

@@ -7,11 +7,11 @@ use quorate_protocols::workload::{Schema, Workload};
 use serde_json::Value;
 
 use super::LearnError;
-use super::export::{ExportFormat, ExportedModel, PortableModel};
 use super::metrics::{Metrics, strongest};
 use super::model_file::ModelFile;
 pub use super::presets::{STATISTICS, USUAL};
 use super::reasons::Reasons;
+use crate::export::{ExportFormat, ExportedModel, PortableModel};
 use crate::rows::blocks::RowBlocks;
 use crate::rows::data::Dataset;
 

@@ -16,7 +16,6 @@ pub mod continued;
 pub mod counts;
 mod error_table;
 pub mod evaluate;
-pub mod export;
 pub mod held_out;
 pub mod learner;
 pub mod local_trees;
@@ -71,6 +70,11 @@ pub mod data {
         Hints, INFERRED_CLASSES, INFERRED_LEVELS, Inferred, LeftOut, RESERVED, infer,
         infer_columns, infer_schema, infer_to_send,
     };
+}
+
+/// Models as files that other scoring systems read: ONNX, PMML and SQL.
+pub mod export {
+    pub use crate::export::*;
 }
 
 /// The name of [`cleartext`] in the released version.

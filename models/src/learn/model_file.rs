@@ -18,9 +18,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::LearnError;
-use super::export::{ExportFormat, ExportedModel};
 use super::held_out::Evaluation;
 use super::learner::{Model, learner, no_model};
+use crate::export::{ExportFormat, ExportedModel};
 use crate::rows::data::Dataset;
 
 /// Version of the files that this build writes; it reads all up to it.

@@ -19,7 +19,6 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::{Deserialize, Serialize};
 
 use super::super::LearnError;
-use super::super::export::{ExportFormat, ExportedModel};
 use super::super::model_file::ModelFile;
 use super::super::reasons::Reasons;
 use super::block::{BinnedBlock, list_all_cells};
@@ -28,6 +27,7 @@ use super::learner::explain;
 use super::placed::{KnownPlaces, PlacedBlock};
 use super::trees;
 use super::xgboost::convert_to_xgboost;
+use crate::export::{ExportFormat, ExportedModel};
 use crate::result_file::replace_file;
 use crate::rows::blocks::{BlockSource, RowBlocks};
 use crate::rows::data::Dataset;

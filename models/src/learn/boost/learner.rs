@@ -7,7 +7,6 @@ use quorate_protocols::workload::{BoostSpec, ColumnPart, RealTarget, Schema, Spl
 use serde_json::{Value, json};
 
 use super::super::LearnError;
-use super::super::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use super::super::learner::{
     Continued, HeldOutParts, JobPreset, Learner, Model, NewLearner, RoundInput, TrainingRequest,
     nothing_to_go_on_from,
@@ -22,6 +21,7 @@ use super::{
     BinnedRows, Booster, feature_names, features, importance, leanings, split, to_xgboost, trees,
     xgboost_names,
 };
+use crate::export::{ExpectedInput, ExportFormat, ExportedModel, PortableModel};
 use crate::learn::local_trees::make_own_training;
 use crate::rows::blocks::{BlockSource, RowBlocks};
 use crate::rows::data::Dataset;

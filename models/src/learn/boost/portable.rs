@@ -5,11 +5,11 @@ use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, ColumnPart, Mis
 use serde_json::Value;
 
 use super::super::LearnError;
-use super::super::export::{
+use super::{SCORE_UNIT, place, trees, unweighted};
+use crate::export::{
     DecisionTree, LinkFunction, ModelSums, PortableModel, Test, TreeDecision, edge_where,
     portable_columns,
 };
-use super::{SCORE_UNIT, place, trees, unweighted};
 
 /// Returns the trees of a state as arithmetic on columns.
 ///

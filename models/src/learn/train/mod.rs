@@ -26,7 +26,6 @@ use quorate_protocols::workload::{
 use serde_json::{Map, Value, json};
 
 use super::LearnError;
-use super::export::PortableModel;
 use super::learner::{
     Continued, HeldOutParts, JobPreset, Learner, Model, NewLearner, RoundInput, TrainingRequest,
     contribute, no_reasons, nothing_to_go_on_from,
@@ -34,6 +33,7 @@ use super::learner::{
 use super::metrics::Metrics;
 use super::model_file::ModelFile;
 use super::reasons::Reasons;
+use crate::export::PortableModel;
 use crate::rows::data::Dataset;
 use features::{Design, feature_names, sum_moments};
 use model::{Net, decode};

@@ -5,8 +5,8 @@ use quorate_protocols::model::{ModelState, TABLE_BITS};
 use quorate_protocols::workload::{ColumnKind, ColumnPart, Missing, TrainSpec};
 
 use super::super::LearnError;
-use super::super::export::{InputKind, LinkFunction, ModelSums, PortableModel, portable_columns};
 use super::model::{LossFunction, Net, decode};
+use crate::export::{InputKind, LinkFunction, ModelSums, PortableModel, portable_columns};
 
 /// Returns a model with weights as arithmetic on columns.
 ///

@@ -6,12 +6,12 @@ use quorate_protocols::workload::{Buckets, ColumnKind, DEFAULT_CODE, Missing, Re
 use serde_json::{Value, json};
 
 use super::super::super::continued::continued;
-use super::super::super::export::{DecisionTree, Holds, ModelSums, Test};
 use super::super::super::plaintext_reference::alone;
 use super::super::BinnedRows;
 use super::super::portable::portable;
 use super::super::{SCORE_UNIT, features};
 use super::*;
+use crate::export::{DecisionTree, Holds, ModelSums, Test};
 use crate::rows::data::Table;
 use crate::schema_file::inference::infer::{Hints, infer_schema};
 

@@ -6,7 +6,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::sealed::{score_rows, seal, thirds};
 use super::*;
-use crate::learn::export::ExportFormat;
+use crate::export::ExportFormat;
 
 fn uniform(rng: &mut ChaCha20Rng) -> f64 {
     f64::from(rng.next_u32()) / f64::from(u32::MAX) * 2.0 - 1.0

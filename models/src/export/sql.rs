@@ -5,11 +5,11 @@
 
 use chrono::NaiveDate;
 
-use super::super::LearnError;
 use super::{
     DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
     Test, TextLevels, TreeDecision,
 };
+use crate::error::LearnError;
 use crate::table::usual_spellings::{LONGEST_NUMBER, parse_shortest};
 use crate::table::{GAP_WORDS, LONGEST_SCIENTIFIC, list_missing_marks, one_line};
 

@@ -3,8 +3,8 @@
 use chrono::NaiveDate;
 use quorate_protocols::workload::{Column, ColumnKind, Quantity, Schema};
 
-use super::super::LearnError;
 use super::{Holds, InputKind, ModelInput, RawColumn};
+use crate::error::LearnError;
 use crate::table::usual_spellings::texts;
 use crate::table::{number, range};
 

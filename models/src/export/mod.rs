@@ -19,7 +19,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 
-use super::LearnError;
+use crate::error::LearnError;
 use crate::table::TimePart;
 use crate::table::usual_spellings::TextLevels;
 pub(super) use columns::{edge_where, portable_columns};

@@ -2,11 +2,11 @@
 //!
 //! Derived fields compute the inputs. Trees are added up by segments, and a regression makes scores of the sums.
 
-use super::super::LearnError;
 use super::{
     DecisionTree, Holds, InputKind, LinkFunction, ModelInput, ModelSums, PortableModel, RawColumn,
     Test, TreeDecision,
 };
+use crate::error::LearnError;
 
 /// Returns the model as a document.
 pub(super) fn write(model: &PortableModel) -> Result<String, LearnError> {
