@@ -1,7 +1,6 @@
 //! What the party needs of this crate. Only Quorate's own crates may use this module; it can change
 //! in any release.
 
-pub use crate::input_check::InputCheck;
 pub use crate::job::draft::JobDraft;
 pub use crate::job::payments::{PaymentsRequest, plan_payments};
 pub use crate::job::resolve::Services;
@@ -43,7 +42,8 @@ pub use crate::schema_file::agreement::{JoinedSchemas, join_schema_files};
 pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::document::find_aimed_schema;
 pub use crate::schema_file::keys::LabelCheck;
-pub use crate::scored_table::{ScoredTable, ScoringInput, count_alerts};
+pub use crate::score::input_check::InputCheck;
+pub use crate::score::scored_table::{ScoredTable, ScoringInput, count_alerts};
 #[cfg(feature = "arrow")]
 pub use crate::table::batches::wrap_batches;
 pub use crate::table::folder::list_table_files;

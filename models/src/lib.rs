@@ -6,7 +6,6 @@ mod cores;
 mod draw;
 mod error;
 mod export;
-mod input_check;
 #[doc(hidden)]
 pub mod internal;
 pub mod job;
@@ -25,10 +24,11 @@ mod rows;
 #[path = "sample_jobs_tests.rs"]
 pub mod sample_jobs;
 pub mod schema_file;
-mod scored_table;
-pub mod scoring;
+mod score;
 mod scratch;
 pub mod table;
 pub mod values;
 pub mod vertical;
 mod words;
+
+pub use score::scoring;

@@ -207,14 +207,14 @@ impl Eq for CalibrationBin {}
 
 /// Equally wide bins of scores; the outermost hold what lies beyond the limit.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) struct Bins {
+pub(crate) struct Bins {
     count: usize,
     limit: f64,
 }
 
 impl Bins {
     /// Those of held-out rows.
-    pub(super) const HELD_OUT: Self = Self { count: SCORE_BINS, limit: SCORE_LIMIT };
+    pub(crate) const HELD_OUT: Self = Self { count: SCORE_BINS, limit: SCORE_LIMIT };
     /// Those of the validation table of sealed trees.
     pub(super) const SEALED: Self = Self { count: TABLE_CELLS / 2, limit: SCORE_LIMIT };
 
@@ -224,7 +224,7 @@ impl Bins {
     }
 
     /// Adds what a row counts to the cells of every output, by its class and its score there.
-    pub(super) fn tally(self, cells: &mut [i64], scores: &[f64], (label, weight): (usize, i64)) {
+    pub(crate) fn tally(self, cells: &mut [i64], scores: &[f64], (label, weight): (usize, i64)) {
         for (output, score) in scores.iter().enumerate() {
             let own = if scores.len() == 1 { label == 1 } else { label == output };
             let cell = (2 * output + usize::from(own)) * self.count + self.place(*score);
@@ -360,7 +360,7 @@ impl Evaluation {
     }
 
     /// What rows tell by bin of their scores; without a log loss where these are margins.
-    pub(super) fn of_rows(bins: Bins, cells: &[i64], are_margins: bool) -> Self {
+    pub(crate) fn of_rows(bins: Bins, cells: &[i64], are_margins: bool) -> Self {
         let outputs = bins.outputs(cells);
         let rows = outputs.first().map_or(0, BinnedScores::rows);
         let areas: Vec<f64> = outputs.iter().filter_map(BinnedScores::auc).collect();

@@ -30,7 +30,6 @@ pub mod row_limit;
 pub(crate) mod shard_answers;
 pub mod stats;
 pub mod sweep;
-pub mod threshold;
 pub mod train;
 pub mod tune;
 
@@ -56,6 +55,7 @@ mod tests;
 pub use crate::error::LearnError;
 pub use crate::rows::{fit, positive, split};
 pub use crate::schema_file::inference::{identifiers, infer};
+pub use crate::score::threshold;
 pub use train::{features, model, newton, pooled, steps};
 
 /// Reports how far long work has come.

@@ -20,10 +20,10 @@ use super::model::stack;
 use super::random_forest::RandomForest;
 use super::record::Payment;
 use super::rules::PaymentRules;
-use crate::input_check::InputCheck;
 use crate::learn::LearnError;
 use crate::packed_model::{pack_model, read_packed_model};
 use crate::rows::data::UnusableValues;
+use crate::score::input_check::InputCheck;
 
 /// The key `kind` of the file.
 const KIND: &str = "payments";

@@ -291,7 +291,7 @@ mod tests {
     use crate::rows::data::Dataset;
     use crate::schema_file::inference::infer::Hints;
     use crate::schema_file::{PartySchema, agree_on};
-    use crate::scoring::RowsToScore;
+    use crate::score::scoring::RowsToScore;
     use crate::table::{ReadOptions, Reading};
 
     fn schema() -> Schema {

@@ -18,12 +18,12 @@ use super::linear_ending::{LinearEnding, SCORE_ONE};
 use super::linear_part::LinearPart;
 use super::part::outputs;
 use super::trees::{LastModel, TreePart};
-use crate::input_check::InputCheck;
 use crate::learn::LearnError;
 use crate::learn::choice::gain::PairedScores;
 use crate::packed_model::{pack_model, read_packed_model};
 use crate::rows::fit::readable_rows;
 use crate::schema_file::SchemaDocument;
+use crate::score::input_check::InputCheck;
 use crate::table::Table;
 use crate::table::keys::KeyRule;
 

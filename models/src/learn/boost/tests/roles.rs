@@ -11,10 +11,10 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::sealed::seal;
 use super::*;
 use crate::learn::evaluate::counts;
-use crate::learn::threshold::AlertChoice;
 use crate::legacy::validation::seed_validation_by_values;
 use crate::rows::fit::FittedBlocks;
 use crate::rows::roles::find_aimed_role;
+use crate::score::threshold::AlertChoice;
 
 /// Returns small trees on the column `x`, with the weight column `w` if it has a bound.
 fn make_spec(most: Option<f64>) -> BoostSpec {

@@ -10,8 +10,8 @@ use std::str::FromStr;
 use quorate_protocols::internal::CountNoise;
 use quorate_protocols::workload::Workload;
 
-use super::LearnError;
-use super::held_out::{AlertBin, Evaluation};
+use crate::error::LearnError;
+use crate::learn::held_out::{AlertBin, Evaluation};
 
 /// Standard deviations on each side of a 95 % interval.
 const Z: f64 = 1.96;
@@ -294,7 +294,7 @@ mod tests {
             let chance = 0.6 * libm::exp(-7.0 * u);
             truth.push((chance, f64::from(row * 104_729 % 1009) / 1009.0 < chance));
         }
-        let bins = super::super::held_out::Bins::HELD_OUT;
+        let bins = crate::learn::held_out::Bins::HELD_OUT;
         let mut cells = vec![0; 2 * quorate_protocols::workload::SCORE_BINS];
         for (chance, is_case) in &truth {
             bins.tally(&mut cells, &[log_odds(*chance)], (usize::from(*is_case), 1));

@@ -2,12 +2,12 @@
 
 use quorate_protocols::workload::{Column, ColumnPart, Schema};
 
+use super::scoring::OTHERWISE;
 use crate::error::LearnError;
 use crate::remark::Remark;
 use crate::rows::data::{ColumnReader, UnusableValues};
 use crate::rows::units::{doubt_reaches, is_mostly_lost};
 use crate::schema_file::SchemaDocument;
-use crate::scoring::OTHERWISE;
 use crate::table::Table;
 
 /// What a scorer has found in one table.

@@ -2,17 +2,17 @@
 
 use quorate_protocols::workload::{ColumnPart, Workload};
 
+use super::input_check::InputCheck;
+use super::scoring::RowsToScore;
+use super::threshold::AlertChoice;
 use crate::error::LearnError;
-use crate::input_check::InputCheck;
 use crate::learn::boost::{Ensemble, OwnCovers};
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::learn::reasons::Reasons;
-use crate::learn::threshold::AlertChoice;
 use crate::rows::data::{Dataset, UnusableValues};
 use crate::rows::units::LEAST_ROWS;
 use crate::schema_file::SchemaDocument;
-use crate::scoring::RowsToScore;
 use crate::table::{OwnColumns, ReadOptions, Table, TableOrigin};
 
 /// How far the share of negative values may exceed that of negative bins.

@@ -2,8 +2,8 @@
 
 use quorate_protocols::workload::Schema;
 
+use super::input_check::InputCheck;
 use crate::error::LearnError;
-use crate::input_check::InputCheck;
 use crate::rows::data::{Dataset, UnusableValues};
 pub use crate::rows::units::MOST_LOST;
 use crate::rows::units::find_reaches;
