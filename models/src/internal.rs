@@ -6,20 +6,22 @@ pub use crate::job::payments::{PaymentsRequest, plan_payments};
 pub use crate::job::resolve::Services;
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
-pub use crate::learn::adapt::{
+pub use crate::judge::adapt::{
     AdaptEvent, AdaptInput, AdaptReport, ChosenModel, MonthlyModels, adapt,
 };
-pub use crate::learn::choice::gain::{Gain, GainFigures, PairedScores, Verdict};
-pub use crate::learn::choice::regression::find_regression;
-pub use crate::learn::choice::trial::{Trial, TrialBank};
+pub use crate::judge::choice::gain::{Gain, GainFigures, PairedScores, Verdict};
+pub use crate::judge::choice::regression::find_regression;
+pub use crate::judge::choice::trial::{Trial, TrialBank};
+pub use crate::judge::month::labels::find_label_fault;
+pub use crate::judge::month::{
+    MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults,
+};
 pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
 pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::presets::use_clipped_steps;
 pub use crate::learn::reasons::rank_columns;
 pub use crate::learn::shard_answers::answer_request;
 pub use crate::legacy::request::{to_request, to_sparse_request};
-pub use crate::month::labels::find_label_fault;
-pub use crate::month::{MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults};
 pub use crate::payments::file::{PaymentFile, PaymentScore, count_unscored, pair_scores};
 pub use crate::payments::kept_model::{PaymentRating, PaymentsModel, spread_classes};
 pub use crate::payments::matches::{AccountMatches, RequestedAccounts};

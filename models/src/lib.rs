@@ -9,9 +9,9 @@ mod export;
 #[doc(hidden)]
 pub mod internal;
 pub mod job;
+mod judge;
 pub mod learn;
 mod legacy;
-mod month;
 pub mod numbers;
 mod packed_model;
 pub mod payments;

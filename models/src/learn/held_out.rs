@@ -26,7 +26,7 @@ use crate::rows::data::Dataset;
 /// # Security
 /// The job's creator chooses the seed. If the result depended on a row's party, position or neighbours, a series of seeds would
 /// show who holds the row. The share enters the hash, or two jobs with close shares would differ in a few rows.
-pub(super) fn choose_by_values(data: &Dataset, seed: u64, permille: u16) -> Vec<bool> {
+pub(crate) fn choose_by_values(data: &Dataset, seed: u64, permille: u16) -> Vec<bool> {
     let all = data.rows.max(1);
     let (numbers, levels) = (data.numeric.len() / all, data.levels.len() / all);
     let mut values = Vec::new();
@@ -219,7 +219,7 @@ impl Bins {
     pub(super) const SEALED: Self = Self { count: TABLE_CELLS / 2, limit: SCORE_LIMIT };
 
     /// So many, up to the limit of evaluations.
-    pub(super) const fn wide(count: u32) -> Self {
+    pub(crate) const fn wide(count: u32) -> Self {
         Self { count: count as usize, limit: FINE_LIMIT }
     }
 
@@ -235,7 +235,7 @@ impl Bins {
     }
 
     /// Returns the figures of rows with two classes, given their `chances`, and the label and weight of each.
-    pub(super) fn evaluate(
+    pub(crate) fn evaluate(
         self,
         chances: &[Vec<f64>],
         rows: impl Iterator<Item = (u32, i64)>,

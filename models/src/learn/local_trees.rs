@@ -166,7 +166,7 @@ impl LocalTrees {
 }
 
 /// Returns the training of a party on its own, with the settings of a joint model.
-pub(super) fn make_own_training(
+pub(crate) fn make_own_training(
     workload: &Workload,
     state: &ModelState,
 ) -> Result<Workload, LearnError> {

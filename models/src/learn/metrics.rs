@@ -95,7 +95,7 @@ fn log_loss((chances, label): (&Vec<f64>, &usize)) -> f64 {
 }
 
 /// Returns the weighted mean of the log losses of rows.
-pub(super) fn weigh_log_loss(
+pub(crate) fn weigh_log_loss(
     chances: &[Vec<f64>],
     labels: &[usize],
     weights: impl Iterator<Item = f64>,
@@ -186,7 +186,7 @@ pub fn average_precision(scores: &[f64], positive: &[bool]) -> f64 {
 }
 
 /// Position of the largest value; of equal ones the first.
-pub(super) fn strongest(scores: &[f64]) -> u32 {
+pub(crate) fn strongest(scores: &[f64]) -> u32 {
     let mut best = (0, f64::NEG_INFINITY);
     for (class, score) in (0u32..).zip(scores) {
         if *score > best.1 {

@@ -7,11 +7,8 @@
 //! what lets [`cleartext::replay`] check a whole training run without reading an update.
 
 pub mod absence;
-pub(crate) mod adapt;
 pub mod audit;
 pub mod boost;
-pub(crate) mod choice;
-pub mod compare;
 pub mod continued;
 pub mod counts;
 mod error_table;
@@ -53,6 +50,7 @@ mod odd_table_tests;
 mod tests;
 
 pub use crate::error::LearnError;
+pub use crate::judge::compare;
 pub use crate::rows::{fit, positive, split};
 pub use crate::schema_file::inference::{identifiers, infer};
 pub use crate::score::threshold;

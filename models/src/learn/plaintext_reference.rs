@@ -177,7 +177,7 @@ pub fn alone(
 }
 
 /// Trains like [`alone`], but ends after the first round whose state `is_done` accepts.
-pub(super) fn train_alone_until(
+pub(crate) fn train_alone_until(
     workload: &Workload,
     code: &FixedPoint,
     data: &Dataset,

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::exchange::{Rates, StatedAmounts};
 use super::record::Payment;
-use crate::learn::choice::gain::PairedScores;
+use crate::judge::choice::gain::PairedScores;
 use crate::score::input_check::InputCheck;
 use crate::table::keys::undo_float;
 use crate::table::{code_key, spreadsheet_text};

@@ -17,7 +17,7 @@ use super::reader::PaymentsSource;
 use super::record::{ACCOUNT_COLUMNS, AccountRow, NETWORK_COLUMNS, Payment};
 use super::rules::PaymentRules;
 use super::training::{ForestSeeds, PaymentsTraining, plan_in_clear};
-use crate::learn::choice::gain::GainFigures;
+use crate::judge::choice::gain::GainFigures;
 use crate::table::{OwnColumns, ReadOptions};
 
 struct World {
@@ -304,7 +304,7 @@ fn the_examples_of_the_manual_are_the_generators() {
     }
 }
 
-fn compare_scores(lines: &[PaymentScore]) -> Option<crate::learn::compare::JointAndOwn> {
+fn compare_scores(lines: &[PaymentScore]) -> Option<crate::judge::compare::JointAndOwn> {
     match pair_scores(lines).list_figures()? {
         GainFigures::Classes(figures) => Some(figures),
         GainFigures::Number(_) => None,

@@ -39,7 +39,7 @@ impl Ensemble {
     /// Returns the same function, on the cuts that its splits use and all those of `other`.
     ///
     /// `spec` has the columns of `other`, which begin with the columns of these trees.
-    pub(in super::super) fn align(&self, spec: &BoostSpec, other: &Self) -> Self {
+    pub(crate) fn align(&self, spec: &BoostSpec, other: &Self) -> Self {
         let (numbers, mut cuts) = (list_numbers(spec), other.cuts.clone());
         for split in self.trees.iter().flat_map(|tree| &tree.nodes).filter_map(|node| node.split) {
             if let Some(Some(number)) = numbers.get(split.column as usize) {
@@ -73,7 +73,7 @@ impl Ensemble {
     }
 
     /// Returns the trees whose score is the mean of these trees' score and that of `other`.
-    pub(in super::super) fn average(&self, spec: &BoostSpec, other: &Self) -> Self {
+    pub(crate) fn average(&self, spec: &BoostSpec, other: &Self) -> Self {
         let mut both = self.align(spec, other);
         both.trees.extend(other.rebin(spec, both.cuts.clone()).trees);
         both.trees.iter_mut().flat_map(|tree| &mut tree.nodes).for_each(|node| node.leaf /= 2);
@@ -82,11 +82,7 @@ impl Ensemble {
 
     /// Gives each node the second derivatives of these rows, by which reasons and importance weigh it. Sealed trees have none, and
     /// those of other jobs are noisy or on another scale than one party's.
-    pub(in super::super) fn cover(
-        mut self,
-        spec: &BoostSpec,
-        data: &Dataset,
-    ) -> Result<Self, LearnError> {
+    pub(crate) fn cover(mut self, spec: &BoostSpec, data: &Dataset) -> Result<Self, LearnError> {
         let (spec, boost) = self.to_boost(spec);
         let rows = BinnedRows::new(&spec, &boost, data)?;
         let curvature = |(scores, weight): (Vec<i64>, f64)| {
@@ -117,7 +113,7 @@ impl Ensemble {
     }
 
     /// Returns the number of trees of each output.
-    pub(in super::super) fn count_trees(&self, spec: &BoostSpec) -> u32 {
+    pub(crate) fn count_trees(&self, spec: &BoostSpec) -> u32 {
         u32::try_from(self.trees.len() / spec.outputs()).unwrap_or(u32::MAX)
     }
 
@@ -133,14 +129,14 @@ impl Ensemble {
     }
 
     /// Returns these trees as the result of a training with the other settings of `spec`.
-    pub(in super::super) fn to_model(&self, spec: &BoostSpec) -> (Workload, ModelState) {
+    pub(crate) fn to_model(&self, spec: &BoostSpec) -> (Workload, ModelState) {
         let (spec, boost) = self.to_boost(spec);
         let state = ModelState::of_trees(&spec, boost).unnamed();
         (spec.into(), state)
     }
 
     /// Returns a training that adds `spec.trees` trees to these.
-    pub(in super::super) fn to_continuation(&self, spec: &BoostSpec) -> Workload {
+    pub(crate) fn to_continuation(&self, spec: &BoostSpec) -> Workload {
         let (grown, (own, boost)) = (self.count_trees(spec), self.to_boost(spec));
         let spec = BoostSpec { trees: grown + spec.trees, ..own };
         let state = ModelState::of_trees(&spec, boost.going_on(&spec, &boost.trees));

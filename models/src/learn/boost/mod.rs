@@ -45,7 +45,7 @@ pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 #[doc(hidden)]
 pub use learner::with_real_target;
-pub(super) use placed::list_held_out;
+pub(crate) use placed::list_held_out;
 pub use placed::split;
 pub use shapley::contributions;
 pub(crate) use xgboost::convert_to_xgboost;

@@ -248,10 +248,7 @@ fn draw_equal_rows_apart(spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<
 }
 
 /// Returns for each row whether it is a validation row.
-pub(in super::super) fn list_held_out(
-    spec: &BoostSpec,
-    data: &Dataset,
-) -> Result<Vec<bool>, LearnError> {
+pub(crate) fn list_held_out(spec: &BoostSpec, data: &Dataset) -> Result<Vec<bool>, LearnError> {
     let known = KnownPlaces::default();
     BlockSource::Whole(data).map(|block| PlacedBlock::new(spec, block, &known).map(drop))?;
     Ok(choose_held_out(spec, BlockSource::Whole(data))?.concat())

@@ -4,8 +4,8 @@ use quorate_protocols::workload::{Schema, Workload};
 
 use super::labels::BURST;
 use super::{MonthFinding, Severity};
-use crate::learn::choice::later_rows::RowKeys;
-use crate::learn::choice::reference::{make_reader, score_unseen};
+use crate::judge::choice::later_rows::RowKeys;
+use crate::judge::choice::reference::{make_reader, score_unseen};
 use crate::learn::metrics::auc;
 use crate::learn::model_file::ModelFile;
 use crate::rows::data::Dataset;

@@ -1,8 +1,8 @@
 //! Measures the monthly choice on generated payments with stolen cards.
 
 use super::*;
+use crate::judge::month::generated::{Training, draw_month, infer, name_month, tabulate};
 use crate::learn::metrics::average_precision;
-use crate::month::generated::{Training, draw_month, infer, name_month, tabulate};
 use crate::rows::table_read::read_all_rows;
 
 fn measure(model: &ModelFile, table: &Table) -> f64 {

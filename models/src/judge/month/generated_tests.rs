@@ -10,7 +10,7 @@ use quorate_protocols::sealed::checked::PROTOCOL_ID;
 use quorate_protocols::workload::{BoostSpec, JobTerms, Workload};
 
 use crate::draw::RandomDraws;
-use crate::learn::choice::trial::train_in_clear;
+use crate::judge::choice::trial::train_in_clear;
 use crate::learn::model_file::ModelFile;
 use crate::rows::fit::FittedBlocks;
 use crate::sample_jobs::name;

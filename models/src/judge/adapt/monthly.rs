@@ -9,15 +9,15 @@
 //! # Security
 //! The choice follows the job, and sends nothing. So it spends no budget, and keeps no row from the job.
 
-use super::super::LearnError;
 use super::super::choice::later_rows::{OwnSplit, RowKeys};
 use super::super::choice::regression::find_regression;
-use super::super::model_document::ModelDocument;
-use super::super::model_file::ModelFile;
 use super::candidates::Measured;
 use super::report::{AdaptReport, CandidateFigures, Seen};
 use super::{AdaptEvent, Adapter, Contest, VALIDATION_PERMILLE, find_trees, list_declared_columns};
+use crate::error::LearnError;
 use crate::learn::model_document::Candidate;
+use crate::learn::model_document::ModelDocument;
+use crate::learn::model_file::ModelFile;
 use crate::rows::table_read::read_all_rows;
 use crate::schema_file::SchemaDocument;
 use crate::table::Table;

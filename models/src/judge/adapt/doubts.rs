@@ -4,10 +4,10 @@ use std::collections::HashMap;
 
 use quorate_crypto::merkle::hash_parts;
 
-use super::super::LearnError;
-use super::super::model_file::ModelFile;
 use super::report::CandidateFigures;
 use super::{AdaptReport, Candidate};
+use crate::error::LearnError;
+use crate::learn::model_file::ModelFile;
 use crate::rows::data::Dataset;
 
 /// Fails if most validation rows are training rows. Rows that repeat within the training table also repeat by chance.

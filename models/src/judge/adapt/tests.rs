@@ -5,11 +5,11 @@ use quorate_protocols::workload::{ColumnRole, DEFAULT_CODE, RealTarget};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::super::evaluate::wanted::GroupingRule;
-use super::super::metrics::average_precision;
-use super::super::plaintext_reference::alone;
-use super::super::reasons::Reasons;
 use super::*;
+use crate::learn::evaluate::wanted::GroupingRule;
+use crate::learn::metrics::average_precision;
+use crate::learn::plaintext_reference::alone;
+use crate::learn::reasons::Reasons;
 use crate::schema_file::inference::infer::infer_schema;
 
 /// Payments whose fraud depends on the shared columns, and on `device`, which the joint model lacks.
@@ -127,7 +127,7 @@ fn an_adapted_model_beats_the_joint_one_and_stays_at_the_party() {
     let odds: f64 = Reasons::new(&file, &row).unwrap().rows[0].iter().sum();
     assert!((1.0 / (1.0 + libm::exp(-odds)) - file.scores(&row).unwrap()[0][1]).abs() < 1e-9);
     assert!(joint.check_shareable().is_ok() && file.check_shareable().is_err());
-    assert!(super::super::continued::continued(&file, None).is_err());
+    assert!(crate::learn::continued::continued(&file, None).is_err());
 }
 
 #[test]

@@ -15,7 +15,7 @@ use std::collections::HashSet;
 use chrono::{Datelike as _, NaiveDate};
 use quorate_protocols::workload::Schema;
 
-use super::super::held_out::choose_by_values;
+use crate::learn::held_out::choose_by_values;
 use crate::rows::customers::Customers;
 use crate::rows::data::Dataset;
 use crate::rows::roles::find_newest;

@@ -3,7 +3,7 @@
 use super::generated::{Payment, Training, draw_month, infer, name_month, tabulate};
 use super::*;
 use crate::draw::RandomDraws;
-use crate::learn::choice::regression::find_regression;
+use crate::judge::choice::regression::find_regression;
 
 fn review(
     (month, table): (&str, &Table),

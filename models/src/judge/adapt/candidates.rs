@@ -5,13 +5,13 @@ use quorate_protocols::workload::{
     BoostSpec, ColumnRole, DEFAULT_CODE, MIN_TABLE_ROWS, Schema, Workload,
 };
 
-use super::super::LearnError;
-use super::super::boost::{Ensemble, trees};
 use super::super::choice::regression::list_losses;
-use super::super::model_file::leanings;
-use super::super::plaintext_reference::{alone, train_alone_until};
 use super::report::CandidateFigures;
 use super::{AdaptEvent, Candidate};
+use crate::error::LearnError;
+use crate::learn::boost::{Ensemble, trees};
+use crate::learn::model_file::leanings;
+use crate::learn::plaintext_reference::{alone, train_alone_until};
 use crate::rows::data::Dataset;
 
 /// The numbers of own trees that are tried, for as long as the validation loss falls.

@@ -26,11 +26,11 @@ use std::collections::HashSet;
 use quorate_protocols::workload::{ModelSpec, RealTarget, Workload};
 use serde_json::Value;
 
-use super::super::LearnError;
-use super::super::learner::learner;
-use super::super::model_file::ModelFile;
 use super::later_rows::{FOLDS, RowKeys};
 use super::reference::score_unseen;
+use crate::error::LearnError;
+use crate::learn::learner::learner;
+use crate::learn::model_file::ModelFile;
 use crate::rows::data::{Dataset, real_value};
 use crate::rows::table_read::read_all_rows;
 use crate::table::Table;
@@ -107,7 +107,7 @@ impl Loss {
 }
 
 /// Returns the weighted loss of each row under the `scores` of boosted trees.
-pub(in crate::learn) fn list_losses(
+pub(in crate::judge) fn list_losses(
     workload: &Workload,
     scores: &[Vec<f64>],
     rows: &Dataset,
@@ -320,7 +320,7 @@ fn has_reversed_labels(
 }
 
 /// Returns whether the sum of paired differences is above zero by more than chance and `allowance` explain.
-pub(in crate::learn) fn is_significant(gaps: &[f64], allowance: f64) -> bool {
+pub(in crate::judge) fn is_significant(gaps: &[f64], allowance: f64) -> bool {
     let sum: f64 = gaps.iter().sum();
     let mean = sum / gaps.len() as f64;
     let squares: f64 = gaps.iter().map(|gap| (gap - mean).powi(2)).sum();

@@ -6,12 +6,12 @@ use quorate_protocols::text::Clean;
 use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::Serialize;
 
-use super::super::LearnError;
 use super::super::choice::regression::is_significant;
 use super::super::compare::{ModelQuality, measure_rmse};
-use super::super::model_document::Candidate;
 use super::candidates::Measured;
 use super::{Contest, count_cases};
+use crate::error::LearnError;
+use crate::learn::model_document::Candidate;
 use crate::rows::data::Dataset;
 
 /// Whether the joint model has seen the validation rows.

@@ -2,10 +2,10 @@
 
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Schema, Workload};
 
-use super::super::LearnError;
-use super::super::model_file::leanings;
-use super::super::plaintext_reference::alone;
 use super::later_rows::FOLDS;
+use crate::error::LearnError;
+use crate::learn::model_file::leanings;
+use crate::learn::plaintext_reference::alone;
 use crate::rows::data::Dataset;
 
 /// Returns a training that reads the columns of `schema`.

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::super::compare::{JointAndOwn, JointAndOwnErrors, LEAST_ROWS, ModelQuality};
-use super::super::metrics::strongest;
+use crate::learn::metrics::strongest;
 
 /// The groups that a jackknife leaves out in turn, and the two-sided 95 % quantile of Student's t for so many.
 const JACKKNIFE: (usize, f64) = (20, 2.093);
