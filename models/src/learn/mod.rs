@@ -1,5 +1,8 @@
-//! Built-in models for parties that have only a CSV file: logistic regression and a small neural
-//! network, trained reproducibly bit for bit.
+//! Has a learner for each workload, and the model file.
+//!
+//! A [`learner`] turns a party's rows into its contribution to a round. [`boost`] has the trees, [`train`] the linear models and
+//! networks, and [`counts`] ID3 and naive Bayes. [`model_file`] and [`model_document`] hold the result. The other folders'
+//! public modules are re-exported here, where releases have them.
 //!
 //! Every real-number operation is one of +, -, x, / and the square root, in an order fixed by the
 //! data, or an exponential or logarithm of one pure-Rust library. So the same rows, model state,
@@ -7,6 +10,7 @@
 //! what lets [`cleartext::replay`] check a whole training run without reading an update.
 
 pub mod absence;
+pub(crate) mod adaptation;
 pub mod audit;
 pub mod boost;
 pub mod continued;

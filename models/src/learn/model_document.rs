@@ -1,11 +1,9 @@
 //! A model with its provenance: what the commands write into a model's file.
 
 use core::ops::{Deref, DerefMut};
-use std::fmt;
 use std::path::Path;
 
 use quorate_protocols::job::Manifest;
-use quorate_protocols::json::Hex32;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::text::listed;
 use quorate_protocols::wire::Name;
@@ -14,6 +12,7 @@ use serde_json::{Map, Value};
 
 use super::LearnError;
 use super::absence::{describe_absent, find_absent};
+use super::adaptation::Adaptation;
 use super::held_out::Evaluation;
 use super::model_file::ModelFile;
 use crate::job::{EarlierModel, JobCompanions, JobStatus};
@@ -49,51 +48,6 @@ pub struct Provenance {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adapted: Option<Adaptation>,
-}
-
-/// Where an adapted model comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Adaptation {
-    /// The job that trained the joint model.
-    pub job: Hex32,
-    /// The hash of the joint model.
-    pub model: Hex32,
-    /// The candidate that the file holds.
-    pub kept: Candidate,
-}
-
-/// A way to use a joint model beside a party's own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Candidate {
-    /// The joint model as it is.
-    Joint,
-    /// Trees on the party's own table.
-    Own,
-    /// The mean of these two, in log-odds.
-    Average,
-    /// Own trees that start from the joint model's log-odds.
-    Stacked,
-    /// The model that is in use.
-    Old,
-}
-
-impl Candidate {
-    pub(crate) const ALL: [Self; 4] = [Self::Joint, Self::Own, Self::Average, Self::Stacked];
-}
-
-impl fmt::Display for Candidate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::Joint => "the joint model",
-            Self::Own => "your own trees",
-            Self::Average => "the average of both",
-            Self::Stacked => "your trees on top of the joint model",
-            Self::Old => "the model in use",
-        })
-    }
 }
 
 /// The model that a training continued from.

@@ -2,14 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use super::SchemaDocument;
+use super::{PartySchema, SchemaDocument};
 use crate::error::LearnError;
 use crate::rows::data::UnusableValues;
+use crate::table::sketch::RowSelection;
 use crate::table::{CellValue, ReadOptions, Table, TableOrigin, name_key};
 use crate::words::key;
 
 /// Share of negative values that a range from 0 tolerates, as for refunds.
 const MOST_NEGATIVE: f64 = 0.1;
+
+impl RowSelection {
+    /// Returns the selection of a party's own schema file, if that names a target.
+    #[must_use]
+    pub fn of_own(schema: &PartySchema) -> Option<Self> {
+        let PartySchema { target, classes, columns, .. } = schema.adapted();
+        Some(Self::new(target?, classes, &columns))
+    }
+}
 
 impl SchemaDocument {
     /// Returns a table with the job's names, texts, units and zones, and warnings beyond its

@@ -22,7 +22,6 @@ use serde::{Deserialize, Serialize};
 use super::words::find_truth;
 use super::{meaning, name_key};
 use crate::legacy::validation::ValidationRule;
-use crate::schema_file::PartySchema;
 pub(crate) use draft::SketchRequest;
 
 /// Rows that a large change adds or removes.
@@ -46,7 +45,7 @@ pub struct RowSelection {
 }
 
 impl RowSelection {
-    fn new(target: String, mut classes: Vec<String>, columns: &[Column]) -> Self {
+    pub(crate) fn new(target: String, mut classes: Vec<String>, columns: &[Column]) -> Self {
         classes.sort_unstable();
         let is_weight = |column: &&Column| matches!(column.role(), Some(ColumnRole::Weight(_)));
         let weight = columns.iter().rfind(is_weight).map(|column| column.name.clone());
@@ -64,13 +63,6 @@ impl RowSelection {
             None => schema.classes.clone(),
         };
         Self::new(schema.target.clone(), classes, &schema.columns)
-    }
-
-    /// Returns the selection of a party's own schema file, if that names a target.
-    #[must_use]
-    pub fn of_own(schema: &PartySchema) -> Option<Self> {
-        let PartySchema { target, classes, columns, .. } = schema.adapted();
-        Some(Self::new(target?, classes, &columns))
     }
 
     /// Returns whether this selection has the target of the `other` one, and each of its classes once.

@@ -15,7 +15,7 @@ use super::candidates::Measured;
 use super::report::{AdaptReport, CandidateFigures, Seen};
 use super::{AdaptEvent, Adapter, Contest, VALIDATION_PERMILLE, find_trees, list_declared_columns};
 use crate::error::LearnError;
-use crate::learn::model_document::Candidate;
+use crate::learn::adaptation::Candidate;
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::rows::table_read::read_all_rows;

@@ -11,7 +11,7 @@ use super::super::compare::{ModelQuality, measure_rmse};
 use super::candidates::Measured;
 use super::{Contest, count_cases};
 use crate::error::LearnError;
-use crate::learn::model_document::Candidate;
+use crate::learn::adaptation::Candidate;
 use crate::rows::data::Dataset;
 
 /// Whether the joint model has seen the validation rows.
