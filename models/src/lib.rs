@@ -1,6 +1,21 @@
 //! The machine learning of Quorate: tables, schemas, job files, training, evaluation and scoring.
 //!
-//! This crate reads and writes files. It has no network, store or executor.
+//! This crate reads and writes files. It has no network, store or executor. A table passes through its folders in this order:
+//!
+//! | folder | job |
+//! |---|---|
+//! | `table` | reads files into columns |
+//! | `rows` | reads a table as one job sees it |
+//! | `schema_file` | infers and merges schemas |
+//! | `learn` | has a learner for each workload, and the model file |
+//! | `export` | writes ONNX, PMML and SQL |
+//! | `score` | applies a finished model |
+//! | `judge` | runs a bank's checks on its own rows, and adapts a joint model to them |
+//!
+//! No folder imports from a later one, except that the learners describe their models in the types of `export`. `job` reads job
+//! files, and `vertical` and `payments` have the models of FedV and PV4FAD.
+//!
+//! `rows`, `export`, `score` and `judge` are private. Their public items have the released paths below [`learn`] and [`scoring`].
 
 mod cores;
 mod draw;

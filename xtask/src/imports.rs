@@ -15,6 +15,10 @@ use syn::{Attribute, Item, ItemMod, ItemUse, UseTree, Visibility};
 /// A path within the crate: modules, then a name.
 type CratePath = Vec<String>;
 
+/// The folders of `models`, in the order in which a table passes through them.
+const MODEL_FOLDERS: [&str; 7] =
+    ["table", "rows", "schema_file", "learn", "export", "score", "judge"];
+
 /// One source file.
 #[derive(Debug, Default)]
 struct Module {
@@ -41,12 +45,49 @@ pub(crate) enum FolderBoundary {
 /// # Errors
 /// When a source cannot be read, or there is none.
 pub(crate) fn check(root: &Path, apart: FolderBoundary) -> Result<Vec<String>> {
+    Ok(circles(&read_crate(root)?, apart))
+}
+
+/// Returns every import from a later one of the [folders of `models`](MODEL_FOLDERS), whose sources are in `root`.
+///
+/// # Errors
+/// When a source cannot be read, or there is none.
+pub(crate) fn check_model_folders(root: &Path) -> Result<Vec<String>> {
+    Ok(list_later_imports(&read_crate(root)?))
+}
+
+fn read_crate(root: &Path) -> Result<BTreeMap<CratePath, Module>> {
     let mut modules = BTreeMap::new();
     read(root, &[], &mut modules)?;
     if modules.is_empty() {
         bail!("no sources in {}", root.display());
     }
-    Ok(circles(&modules, apart))
+    Ok(modules)
+}
+
+fn list_later_imports(modules: &BTreeMap<CratePath, Module>) -> Vec<String> {
+    let find_place = |name: &CratePath| {
+        let folder = name.first()?;
+        MODEL_FOLDERS.iter().position(|listed| listed == folder)
+    };
+    let mut findings = Vec::new();
+    for (name, module) in modules {
+        let Some(place) = find_place(name) else { continue };
+        if name.iter().any(|part| part.ends_with("tests")) {
+            continue;
+        }
+        for used in module.uses.iter().filter_map(|path| home(modules, path, 8)) {
+            let is_later = find_place(&used).is_some_and(|used_place| used_place > place);
+            // The released `ModelFile::export` needs the formats, which know no learner.
+            let is_allowed = name[0] == "learn" && is_later && used[0] == "export";
+            if is_later && !is_allowed {
+                let file = module.path.display();
+                findings.push(format!("{file} imports from the later folder {}", used[0]));
+            }
+        }
+    }
+    findings.dedup();
+    findings
 }
 
 fn read(folder: &Path, module: &[String], modules: &mut BTreeMap<CratePath, Module>) -> Result<()> {
@@ -271,7 +312,7 @@ mod tests {
     use super::*;
 
     /// Files by module, such as `round::messages`; an empty name is the root.
-    fn found(files: &[(&str, &str)]) -> Vec<String> {
+    fn parse_all(files: &[(&str, &str)]) -> BTreeMap<CratePath, Module> {
         let name = |text: &str| -> CratePath {
             text.split("::").filter(|part| !part.is_empty()).map(str::to_owned).collect()
         };
@@ -279,7 +320,24 @@ mod tests {
             let parsed = parse(text, &name(module)).unwrap();
             (name(module), Module { path: module.into(), ..parsed })
         });
-        circles(&modules.collect(), FolderBoundary::Every)
+        modules.collect()
+    }
+
+    fn found(files: &[(&str, &str)]) -> Vec<String> {
+        circles(&parse_all(files), FolderBoundary::Every)
+    }
+
+    #[test]
+    fn an_import_from_a_later_folder_is_found_also_through_a_re_export() {
+        let files = [
+            ("", "mod rows; mod learn; mod export; mod judge;"),
+            ("rows", "use crate::learn::Gain; pub struct Rows;"),
+            ("learn", "pub use crate::judge::Gain; use crate::export::Sql; use crate::rows::Rows;"),
+            ("export", "pub struct Sql;"),
+            ("judge", "use crate::rows::Rows; pub struct Gain;"),
+        ];
+        let findings = list_later_imports(&parse_all(&files));
+        assert_eq!(findings, ["rows imports from the later folder judge"]);
     }
 
     const ROOT: (&str, &str) = ("", "pub mod a; pub mod b;");

@@ -2,8 +2,8 @@
 //!
 //! - `layers`: the crates depend on each other in one direction only, and the pure ones
 //!   reach no network, database or executor; the authority links no model, SDK or table reader; `tfhe` is in none;
-//! - `imports`: no files of different folders of a crate import each other in a circle, and only the commands `demo` and
-//!   `bench` use the demo or the laboratory;
+//! - `imports`: no files of different folders of a crate import each other in a circle, no folder of `models` imports from a
+//!   later one, and only the commands `demo` and `bench` use the demo or the laboratory;
 //! - `lab`: no installed program contains a laboratory scheme or a test switch;
 //! - `licences`: crates, their licences and sources are those that `deny.toml` allows;
 //! - `names`: prints which files name each workload, and where code of all protocols names one of them; a workload is
@@ -99,6 +99,7 @@ fn imports() -> Result<Vec<String>> {
     for (layer, apart) in layers {
         findings.extend(imports::check(&root().join(layer).join("src"), apart)?);
     }
+    findings.extend(imports::check_model_folders(&root().join("models/src"))?);
     findings.extend(shipped::check(root())?);
     Ok(findings)
 }

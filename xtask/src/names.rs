@@ -10,10 +10,13 @@ const LIST: &str = "protocols/src/workload/list.rs";
 
 /// Places that may name a workload of secure sums: the workloads' own code, job files, and
 /// released paths and bytes.
-const WORKLOAD_CODE: [&str; 8] = [
+const WORKLOAD_CODE: [&str; 11] = [
     "protocols/src/workload/",
     "protocols/src/model.rs",
+    "models/src/rows/",
     "models/src/learn/",
+    "models/src/score/scored_table.rs",
+    "models/src/judge/",
     "models/src/job/",
     "models/src/values.rs",
     "protocols/src/legacy/",

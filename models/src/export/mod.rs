@@ -1,4 +1,4 @@
-//! Models as files that other scoring systems read: ONNX, PMML and SQL.
+//! Writes models as files that other scoring systems read: ONNX, PMML and SQL.
 //!
 //! Each kind of model describes itself once as a [`PortableModel`]: arithmetic on the columns of a table as they are. Each
 //! format writes that description, so a new kind of model needs no code per format.

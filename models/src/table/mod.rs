@@ -1,4 +1,4 @@
-//! Tables as people have them, read by columns: CSV in any dialect, spreadsheets, Parquet, Arrow, and folders of parts.
+//! Reads files into columns: CSV in any dialect, spreadsheets, Parquet, Arrow, and folders of parts.
 //!
 //! The separator, the encoding, titles above the names and the decimal mark are recognised. What could be
 //! read in two ways is refused with the option that settles it, and so is what would be lost: a quotation
