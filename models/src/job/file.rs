@@ -98,7 +98,7 @@ pub struct NewerKeys {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validation_date: Option<String>,
     /// Edition of a vertical job. With 2, the parties align their rows only by oblivious transfer, identifiers
-    /// follow the [current rule](data.md#who-is-the-same), and a linear model with one output ends in the label
+    /// follow the [current rule](data.md#matching-identifiers), and a linear model with one output ends in the label
     /// holder's stacked model. Parties and services from before this key reject such a job. Default: 1 in a job
     /// file, 2 with flags and with schemas in Python. Limits: 1 or 2; only with `[vertical]`.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,4 +1,4 @@
-//! Implements the one rule for who is the same: among identifiers, accounts, customers and the keys of a risk table.
+//! Implements the rule that matches identifiers, accounts, customers and the keys of a risk table.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
