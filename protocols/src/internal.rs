@@ -27,9 +27,12 @@ pub use crate::tlog::internal::{
 };
 pub use crate::workload::boost::count_noise::CountNoise;
 pub use crate::workload::boost::kind::TreeKind;
+pub use crate::workload::boost::private_rules::{
+    Condition, MOST_CONDITIONS, Portions, RuleRound, RuleSearch, SCORE_LENGTH, count_met,
+};
 pub use crate::workload::boost::rules::{
-    BLURRED_EDITION, Binning, Growth, LAST_EDITION, PRIVATE_EDITION, SEALED_EDITION,
-    SEQUENTIAL_EDITION, Splitting, TreeRules, choose_sealed_edition,
+    BLURRED_EDITION, Binning, Growth, LAST_EDITION, NOISY_SUMS_EDITION, PRIVATE_EDITION,
+    RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules, choose_sealed_edition,
 };
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, are_ends, centre_range, find_ends, power_above,

@@ -13,6 +13,7 @@ use opendp::traits::samplers::{sample_discrete_gaussian, sample_discrete_laplace
 use quorate_crypto::dp::account::{delta_zcdp, epsilon_zcdp, sigma_for_zcdp};
 use quorate_crypto::dp::{DiscreteGaussian, DiscreteLaplace, Ratio};
 use quorate_crypto::search::private::{ROW_BITS, SCORE_RANGE};
+use quorate_protocols::internal::SCORE_LENGTH;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, RHO_BITS, Unit};
 use quorate_protocols::sealed::{CLASS_WEIGHT, PrivateNoise, PrivateStep};
 use quorate_protocols::wire::Name;
@@ -69,26 +70,54 @@ fn the_accountant_agrees_with_opendp() {
     }
 }
 
+/// Returns what opendp charges for a search whose scores move within this `range`.
+fn charge_search(noise: &PrivateNoise, range: u32) -> f64 {
+    let words = VectorDomain::new(AtomDomain::<i64>::default());
+    let metric = LInfDistance::new(true);
+    let scale = noise.choice.scale();
+    let choice = make_noisy_max(words, metric, ZeroConcentratedDivergence, scale, false);
+    choice.unwrap().map(&range.into()).unwrap()
+}
+
+/// Returns what opendp charges for open words that move by this `norm`.
+fn charge_words(noise: &PrivateNoise, norm: f64) -> f64 {
+    let words = VectorDomain::new(AtomDomain::<i64>::default());
+    let metric = L2Distance::<f64>::default();
+    let scale = (noise.variance as f64).sqrt();
+    let sums = make_gaussian::<_, _, ZeroConcentratedDivergence>(words, metric, scale, None);
+    sums.unwrap().map(&norm).unwrap()
+}
+
+/// Returns the highest charge for a round of rules. Rounding adds most if a customer's scores are
+/// spread evenly, so this tries every number of searches and of words that they can share.
+fn charge_rules(trees: &BoostSpec, noise: &PrivateNoise, round: u32) -> f64 {
+    let most_searches = trees.count_histogram_words(round) / trees.count_candidates() as u64;
+    let mut highest = 0f64;
+    for searches in 0..=most_searches {
+        for words in u64::from(searches == 0)..=trees.count_open(round) {
+            let places = u32::try_from(searches + words).unwrap();
+            let score = (SCORE_LENGTH.pow(2) / places).isqrt() + 1;
+            let of_searches = searches as f64 * charge_search(noise, score + 11);
+            let of_words = charge_words(noise, f64::from(score + 1) * (words as f64).sqrt());
+            highest = highest.max(of_searches + of_words);
+        }
+    }
+    highest
+}
+
 /// Returns what opendp charges for the noise of one server in a round of private trees. The bounds
 /// of a row are the same for both classes.
 fn charge_round(trees: &BoostSpec, noise: &NoiseSpec, round: u32) -> f64 {
-    let PrivateNoise { choice, variance } = PrivateNoise::of(trees, Some(noise), round).unwrap();
-    let words = || VectorDomain::new(AtomDomain::<i64>::default());
-    let norm = match trees.find_private_step(round) {
-        PrivateStep::Splits(_) => {
-            let (metric, measure) = (LInfDistance::new(true), ZeroConcentratedDivergence);
-            let choice = make_noisy_max(words(), metric, measure, choice.scale(), false);
-            return choice.unwrap().map(&SCORE_RANGE.into()).unwrap();
-        }
-        PrivateStep::Leaves => f64::from(1u32 << ROW_BITS),
+    let noise = PrivateNoise::of(trees, Some(noise), round).unwrap();
+    match trees.find_private_step(round) {
         PrivateStep::Counts => {
             let class = if round == 0 { f64::from(CLASS_WEIGHT) } else { 0.0 };
-            (trees.features().count() as f64 + class * class).sqrt()
+            charge_words(&noise, (trees.features().count() as f64 + class * class).sqrt())
         }
-    };
-    let (metric, scale) = (L2Distance::<f64>::default(), (variance as f64).sqrt());
-    let sums = make_gaussian::<_, _, ZeroConcentratedDivergence>(words(), metric, scale, None);
-    sums.unwrap().map(&norm).unwrap()
+        _ if trees.has_rules() => charge_rules(trees, &noise, round),
+        PrivateStep::Splits(_) => charge_search(&noise, SCORE_RANGE),
+        PrivateStep::Leaves => charge_words(&noise, f64::from(1u32 << ROW_BITS)),
+    }
 }
 
 #[test]
@@ -97,9 +126,16 @@ fn opendp_confirms_the_charges_of_private_trees_after_every_round() {
     let columns = (0..30).map(|at| Column { name: format!("x{at}"), kind: kind.clone() }).collect();
     let schema = Schema { columns, target: "y".into(), classes: vec!["0".into(), "1".into()] };
     let default = BoostSpec::default_for(schema).with_private_defaults();
-    for (epsilon, trees, depth) in [(4.0, default.trees, default.depth), (1.0, 3, 1), (10.0, 2, 7)]
-    {
-        let trees = BoostSpec { trees, depth, ..default.clone() };
+    let rules = default.clone().with_rule_defaults();
+    let jobs = [
+        (4.0, default.clone()),
+        (1.0, BoostSpec { trees: 3, depth: 1, ..default.clone() }),
+        (10.0, BoostSpec { trees: 2, depth: 7, ..default }),
+        (4.0, rules.clone()),
+        (1.0, BoostSpec { trees: 3, depth: 1, ..rules.clone() }),
+        (10.0, BoostSpec { trees: 9, depth: 6, ..rules }),
+    ];
+    for (epsilon, trees) in jobs {
         let noise = NoiseSpec {
             unit: Unit::Record,
             mechanism: Mechanism::Gaussian,
@@ -116,6 +152,8 @@ fn opendp_confirms_the_charges_of_private_trees_after_every_round() {
         }
         let profile = ZeroConcentratedDivergence::convert(spent).unwrap();
         assert!(profile.delta(epsilon).unwrap() <= 1e-6);
-        assert!(profile.delta(0.99 * epsilon).unwrap() > 1e-6);
+        // Rules leave room for the rounding in 20 places.
+        let used = if trees.has_rules() { 0.97 } else { 0.99 };
+        assert!(profile.delta(used * epsilon).unwrap() > 1e-6);
     }
 }

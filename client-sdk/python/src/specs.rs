@@ -183,14 +183,15 @@ pub(crate) fn written_tree_keys(text: &str) -> Option<Vec<&'static str>> {
 /// Applies `format` and `sealed`. Returns the request without them, and a note if the trees are exact.
 ///
 /// `written` lists the keys of `[boost]` that the author chose, if the others are defaults. `read_features` asks the
-/// aggregator, and returns its answer as JSON.
+/// aggregator, and returns its answer as JSON. With `prefers_rules`, private trees without an edition are rules.
 #[pyfunction]
-#[pyo3(signature = (request, written, read_features))]
+#[pyo3(signature = (request, written, read_features, prefers_rules = false))]
 pub(crate) fn settle_sealing(
     py: Python<'_>,
     request: String,
     written: Option<Vec<String>>,
     read_features: &Bound<'_, PyAny>,
+    prefers_rules: bool,
 ) -> PyResult<(String, Option<String>)> {
     let (Ok(mut draft), Ok(keys)) =
         (serde_json::from_str::<JobDraft>(&request), serde_json::from_str(&request))
@@ -200,6 +201,7 @@ pub(crate) fn settle_sealing(
     };
     if let Some((trees, written)) = draft.trees_mut().zip(written) {
         trees.keep_only(&written);
+        trees.prefers_rules = prefers_rules;
     }
     let features = match draft.has_trees() {
         true => serde_json::from_str(&read_features.call0()?.extract::<String>()?),

@@ -14,5 +14,6 @@ pub mod linear;
 pub mod lookup;
 pub mod nibbles;
 pub mod rows;
+pub mod rules;
 pub mod slopes;
 pub mod unsorted;

@@ -44,7 +44,7 @@ fn derive_binary(score: i64, label: u32, weights: [f64; 2]) -> [f64; 2] {
 }
 
 /// Adding this number rounds half to even, and leaves the whole number in the lowest bits.
-const WHOLE: f64 = 6_755_399_441_055_744.0;
+pub(crate) const WHOLE: f64 = 6_755_399_441_055_744.0;
 
 /// 1 / n!: the series of e^x, of which so many terms are enough where |x| <= ln 2 / 2.
 const SERIES: [f64; 11] = {
@@ -60,6 +60,12 @@ const SERIES: [f64; 11] = {
 /// branch, so that processors work out several at a time. Every party finds the same to the bit.
 #[inline(always)]
 pub fn chance(score: i64) -> f64 {
+    1.0 / (1.0 + odds_against(score))
+}
+
+/// Returns e^-score, in the way of [`chance`].
+#[inline(always)]
+pub(crate) fn odds_against(score: i64) -> f64 {
     const LN_2: [f64; 2] = [0.693_147_180_369_123_8, 1.908_214_929_270_587_7e-10];
     let power = (-(score as f64) * SCORE_UNIT).clamp(-700.0, 700.0);
     let shifted = power * core::f64::consts::LOG2_E + WHOLE;
@@ -70,7 +76,7 @@ pub fn chance(score: i64) -> f64 {
         series = series * rest + factor;
     }
     let scale = f64::from_bits((shifted.to_bits().wrapping_add(1023)) << 52);
-    1.0 / (1.0 + series * scale)
+    series * scale
 }
 
 /// How slopes become whole numbers: to the nearest one, or where they share a word up or down by lot. Their units are

@@ -141,12 +141,13 @@ impl JobDraft {
     }
 
     /// Returns the draft with `format = 2`. Of the settings of its trees, only the `chosen` keys
-    /// count as written.
+    /// count as written, and private trees are rules.
     #[must_use]
     pub fn with_current_defaults(mut self, chosen: &[&str]) -> Self {
         self.format = Some(CURRENT_FORMAT);
         if let Some(trees) = self.trees_mut() {
             trees.keep_only(chosen);
+            trees.prefers_rules = true;
         }
         self.prefer_proof();
         self

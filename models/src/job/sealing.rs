@@ -6,7 +6,7 @@
 //! or `edition` does not get private trees by default.
 
 use quorate_crypto::schemes;
-use quorate_protocols::internal::{LAST_EDITION, SEALED_EDITION};
+use quorate_protocols::internal::{LAST_EDITION, NOISY_SUMS_EDITION, SEALED_EDITION};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::sealed::SealingTerms;
 use quorate_protocols::workload::{BoostSpec, JobTerms, Splits, Workload};
@@ -64,9 +64,9 @@ impl SealingChoice {
             let (trees, way) = self.choose_sealed(job, draft)?;
             return Ok((trees, way.filter(|_| job.privacy.is_none())));
         }
-        let private = draft.to_private();
+        let private = draft.to_private(self.latest.unwrap_or(LAST_EDITION));
         let mut steps = self.list_obstacles(job, &private);
-        let lacks_weights = self.latest.is_some_and(|latest| latest < LAST_EDITION);
+        let lacks_weights = self.latest.is_some_and(|latest| latest < NOISY_SUMS_EDITION);
         let refusals = [
             (
                 lacks_weights && private.schema.find_weight().is_some(),
@@ -315,6 +315,34 @@ mod tests {
         let (trees, note) = settle(noisy, false);
         assert_eq!(trees, exact().with_exact_defaults());
         assert!(note.unwrap().ends_with(&format!("to get private trees, {SERVICES_REMEDY}")));
+    }
+
+    #[test]
+    fn flags_get_rules_if_services_and_depth_allow_and_job_files_only_if_they_ask() {
+        for (has_flags, boost, latest, expected) in [
+            (true, "", 9, Some((9, 90, 4))),
+            (true, "depth = 6", 9, Some((9, 90, 6))),
+            (true, "depth = 7", 9, Some((7, 30, 7))),
+            (true, "", 8, Some((7, 30, 5))),
+            (true, "edition = 7", 9, Some((7, 30, 5))),
+            (false, "", 9, Some((7, 30, 5))),
+            (false, "edition = 9", 9, Some((9, 90, 4))),
+            (false, "edition = 9", 8, None),
+            (false, "edition = 9\ndepth = 7", 9, None),
+        ] {
+            let file = read("format = 2\nprivacy = { data_set = \"d\", epsilon = 1.0 }", boost);
+            let mut draft = JobDraft::from(file);
+            if has_flags {
+                let chosen = Vec::from_iter(boost.split(' ').take(1));
+                draft = draft.with_current_defaults(&chosen);
+            }
+            let job = draft.resolve(Services { sealed_edition: Some(latest) }).ok();
+            let found = job.map(|job| {
+                let Workload::Boost(trees) = &job.workload else { unreachable!() };
+                (trees.edition, trees.trees, trees.depth)
+            });
+            assert_eq!(found, expected, "{boost:?} with services of edition {latest}");
+        }
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Implements the table `[boost]` as its author wrote it.
 
-use quorate_protocols::internal::{LAST_EDITION, choose_sealed_edition};
+use quorate_protocols::internal::{
+    LAST_EDITION, MOST_CONDITIONS, RULES_EDITION, choose_sealed_edition,
+};
 use quorate_protocols::workload::{BoostSpec, RealTarget, Schema, Splits, Workload};
 use serde::{Deserialize, Deserializer};
 
@@ -43,11 +45,14 @@ macro_rules! define_trees_draft {
             /// The values that a client gives to omitted keys, unless resolving chooses others.
             #[serde(skip)]
             preset: Option<Box<BoostSpec>>,
+            /// Whether private trees are rules if no `edition` is written. Job files keep edition 7.
+            #[serde(skip)]
+            pub prefers_rules: bool,
         }
 
         impl From<BoostSpec> for TreesDraft {
             fn from(trees: BoostSpec) -> Self {
-                Self { schema: trees.schema, $($key: Some(trees.$key),)* preset: None }
+                Self { schema: trees.schema, $($key: Some(trees.$key),)* preset: None, prefers_rules: false }
             }
         }
 
@@ -113,7 +118,7 @@ impl TreesDraft {
     pub fn keep_only(&mut self, chosen: &[impl AsRef<str>]) {
         let preset = self.to_spec();
         let has_limit = preset.max_rows != self.make_format_1_defaults().max_rows;
-        *self = preset.clone().into();
+        *self = Self { prefers_rules: self.prefers_rules, ..preset.clone().into() };
         for key in list_deciding_keys() {
             let is_chosen = chosen.iter().any(|name| released_key(name.as_ref()) == key);
             if !(is_chosen || key == "max_rows" && has_limit) {
@@ -153,9 +158,15 @@ impl TreesDraft {
         BoostSpec { edition, ..self.fill_for_weights(defaults) }.into_sealed()
     }
 
-    /// Returns private trees, with their defaults for the omitted keys.
-    pub(super) fn to_private(&self) -> BoostSpec {
-        let defaults = self.to_spec().with_private_defaults();
+    /// Returns private trees, with their defaults for the omitted keys. The services know the editions
+    /// up to `latest`.
+    pub(super) fn to_private(&self, latest: u8) -> BoostSpec {
+        let written = self.to_spec();
+        let is_shallow = self.depth.is_none_or(|depth| depth as usize <= MOST_CONDITIONS);
+        let suits_rules = self.prefers_rules && latest >= RULES_EDITION && is_shallow;
+        let has_rules = if written.is_private() { written.has_rules() } else { suits_rules };
+        let defaults =
+            if has_rules { written.with_rule_defaults() } else { written.with_private_defaults() };
         BoostSpec { edition: defaults.edition, ..self.fill(defaults) }
     }
 

@@ -70,6 +70,11 @@ impl Customers {
         numbers
     }
 
+    /// Returns the rows of each customer.
+    pub(crate) fn list_rows(&self) -> &[Vec<usize>] {
+        &self.rows
+    }
+
     /// Leaves one of the rows of each customer that count.
     ///
     /// Counts are whole numbers. Fractions of a row would be rounded, and could move every cell that

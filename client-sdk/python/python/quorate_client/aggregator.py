@@ -80,6 +80,8 @@ class Aggregator:
             path += f"?earlier_job={earlier['job']}&earlier_model={earlier['model_hash']}"
         if isinstance(spec, Sum | Average) and spec.match_names is None:
             return self._create_by_name(spec._format() | spec.to_dict())
+        # Job files keep the edition of private trees that they had.
+        prefers_rules = isinstance(spec, JobSpec)
         if isinstance(spec, JobSpec):
             written = spec._written_tree_keys()
             spec = spec._format() | spec.to_dict()
@@ -90,7 +92,7 @@ class Aggregator:
             if note:
                 warnings.warn(note, stacklevel=2)
         request = json.dumps(with_old_keys(_settle_bound(spec)))
-        request, note = _core.settle_sealing(request, written, self._read_features)
+        request, note = _core.settle_sealing(request, written, self._read_features, prefers_rules)
         created = self._ask("POST", path, request)
         if note:
             warnings.warn(note, stacklevel=2)

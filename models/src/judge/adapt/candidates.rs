@@ -34,7 +34,7 @@ pub(super) fn choose_settings(shared: &BoostSpec, schema: Schema, rows: usize) -
 
 /// Returns the settings of the finished model, which has no validation rows, and room for the `shared` trees.
 pub(super) fn finish_settings(own: &BoostSpec, shared: &BoostSpec) -> BoostSpec {
-    let mut spec = BoostSpec { depth: own.depth.max(shared.depth), ..own.clone() };
+    let mut spec = BoostSpec { depth: own.depth.max(shared.count_split_levels()), ..own.clone() };
     spec.schema.columns.retain(|column| column.role() != Some(&ColumnRole::ValidationDate));
     spec
 }

@@ -113,6 +113,9 @@ impl Trial {
         let Workload::Boost(spec) = &self.job.workload else {
             return self.job.workload.name().to_owned();
         };
+        if spec.has_rules() {
+            return format!("{} private rules of {} conditions", spec.trees, spec.depth);
+        }
         let kind = match (spec.is_private(), spec.is_sealed()) {
             (true, _) => "private",
             (false, true) => "sealed",

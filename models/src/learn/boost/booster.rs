@@ -1,6 +1,7 @@
 //! What the rows of a party add to the sums of a round.
 
 mod private;
+mod rules;
 mod sealed;
 
 use core::mem::take;

@@ -62,6 +62,8 @@ pub(super) fn explain(
 const OLD_FOR_ONE: u32 = 5;
 /// Private trees that are added, which suit a month's part of a year's budget.
 const PRIVATE_TREES: u32 = 3;
+/// The same for private rules.
+const PRIVATE_RULES: u32 = 8;
 
 /// A party in the training of boosted trees.
 struct BoostLearner {
@@ -233,8 +235,13 @@ impl Learner for BoostLearner {
         let boost = trees(state)?;
         let grown = boost.chosen(&self.spec);
         let trees = u32::try_from(grown.len() / self.spec.outputs()).unwrap_or(u32::MAX);
-        let usual =
-            if self.spec.is_private() { PRIVATE_TREES } else { (trees / OLD_FOR_ONE).max(10) };
+        let usual = if self.spec.has_rules() {
+            PRIVATE_RULES
+        } else if self.spec.is_private() {
+            PRIVATE_TREES
+        } else {
+            (trees / OLD_FOR_ONE).max(10)
+        };
         let more = more.unwrap_or(usual);
         let spec = BoostSpec { trees: trees.saturating_add(more), ..self.spec.clone() };
         let state = ModelState::of_trees(&spec, boost.going_on(&spec, grown));

@@ -5,6 +5,7 @@ mod many_seeds;
 mod monotone;
 mod private;
 mod roles;
+mod rules;
 mod sampled;
 mod sealed;
 

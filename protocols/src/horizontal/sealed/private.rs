@@ -3,11 +3,7 @@
 use crate::job::Manifest;
 use crate::payload::OpenedSum;
 use crate::policy::NoiseSpec;
-use crate::workload::boost::private_bins::read_classes;
-
-/// Cases times the root of rho / 2 below which no joint model has beaten a bank's own. At epsilon 4,
-/// these are about 1,000 cases.
-const LEAST_SIGNAL: f64 = 400.0;
+use crate::workload::boost::private_bins::{count_needed_cases, read_classes};
 
 impl Manifest {
     /// Returns the noise that the parties add. The servers add that of private trees.
@@ -38,7 +34,7 @@ impl Manifest {
     pub fn doubt_cases(&self, cases: f64) -> Option<String> {
         let is_new = self.workload.has_private_trees() && self.workload.continued().is_none();
         let (noise, rounds) = (self.privacy.noise().filter(|_| is_new)?, self.workload.rounds());
-        let needed = LEAST_SIGNAL * 2.0 * noise.multiplier / f64::from(rounds).sqrt();
+        let needed = count_needed_cases(noise.multiplier, rounds);
         (cases < needed).then(|| {
             format!(
                 "all parties together have about {cases:.0} rows of the rarer class, but epsilon \

@@ -14,6 +14,7 @@ pub(crate) mod precision;
 pub(crate) mod private;
 pub(crate) mod private_bins;
 pub(crate) mod private_noise;
+pub(crate) mod private_rules;
 pub(crate) mod rules;
 mod schedule;
 pub(crate) mod sealed;
@@ -169,7 +170,7 @@ pub struct BoostSpec {
     pub seed: u64,
     /// [Version of the rules](upgrading.md#editions-of-boosted-trees) for bins, leaves and the
     /// order of growth. Existing jobs and models keep their version. Default: 8 for sealed trees, 7
-    /// for private trees, otherwise 2 to 4.
+    /// for private trees, otherwise 2 to 4. Set 9 for private rules, which `--epsilon` and Python choose.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first
@@ -631,6 +632,8 @@ impl Summed for BoostSpec {
     fn moved_by(&self, noise: &NoiseSpec, round: u32) -> f64 {
         // A row is in one node of each growing tree.
         let trees = self.growing(round).len().max(1) as f64;
+        // It divides one weight among private rules.
+        let trees = if self.has_rules() { 1.0 } else { trees };
         let factor = match noise.mechanism {
             Mechanism::Gaussian => trees.sqrt(),
             Mechanism::Laplace => trees,

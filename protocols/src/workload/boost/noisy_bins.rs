@@ -237,7 +237,8 @@ impl Boost {
             return Some(&self.cuts);
         }
         let (landmarks, cuts) = self.cuts.split_last()?;
-        (landmarks.len() == cuts.len() + usize::from(spec.is_blurred())).then_some(cuts)
+        let has_mark = spec.is_blurred() || spec.has_rules();
+        (landmarks.len() == cuts.len() + usize::from(has_mark)).then_some(cuts)
     }
 }
 

@@ -2,13 +2,15 @@
 //! from opened words. `docs/spec/private.md` is the specification.
 //!
 //! A tree takes one round for each level, in which a party uploads the score of each candidate of
-//! each node, and a last round for the sums of its leaves. Every node splits.
+//! each node, and a last round for the sums of its leaves. Every node splits. [Rules](super::private_rules)
+//! share the settings and the rounds of counts.
 
 use quorate_crypto::search::private::{ROW_BITS, choose_vartime};
 use quorate_crypto::search::read_winner;
 
 use super::candidates::draw_sides;
 use super::kind::TreeKind;
+use super::private_rules::MOST_CONDITIONS;
 use super::rules::PRIVATE_EDITION;
 use super::splits::round_leaf;
 use super::{
@@ -90,7 +92,8 @@ impl BoostSpec {
             (!self.class_weights.is_empty(), "remove class_weights"),
             (self.row_share < 1.0, "remove subsample"),
             (!self.sketch, "remove sketch = false"),
-            (self.depth > MOST_DEPTH, "lower depth to 7"),
+            (!self.has_rules() && self.depth > MOST_DEPTH, "lower depth to 7"),
+            (self.has_rules() && self.depth as usize > MOST_CONDITIONS, "lower depth to 6"),
         ];
         obstacles.into_iter().filter_map(|(is_found, remedy)| is_found.then_some(remedy))
     }
@@ -105,7 +108,7 @@ impl BoostSpec {
         libm::log(self.schema.most_weight_of(1) / self.schema.most_weight_of(0))
     }
 
-    /// Returns what a round of private trees opens.
+    /// Returns what a round of private trees opens. Of rules, it describes only the oldest that grows.
     #[doc(hidden)]
     #[must_use]
     pub const fn find_private_step(&self, round: u32) -> PrivateStep {
@@ -120,6 +123,10 @@ impl BoostSpec {
     pub(super) fn count_private_words(&self, round: u32) -> (u64, u64) {
         match self.find_private_step(round) {
             PrivateStep::Counts => (0, private_bins::count_words(self, round)),
+            _ if self.has_rules() => {
+                let leaves = self.find_opening(round).map_or(0, |_| u64::from(self.depth) + 1);
+                (self.list_searching(round).count() as u64, 2 * leaves)
+            }
             PrivateStep::Splits(level) => (1 << level, 0),
             PrivateStep::Leaves => (0, 2 << self.depth),
         }
@@ -152,10 +159,11 @@ impl Boost {
         let ((nodes, open), got) = (spec.count_private_words(self.round), words.len() as u64);
         let candidates = spec.count_candidates();
         if got == nodes * candidates as u64 + open {
+            let (scores, sums) = words.split_at(words.len() - usize::try_from(open).unwrap_or(0));
             let winners =
-                words.chunks(candidates).map(|own| choose_vartime(own, &[]).cast_signed());
-            let result = if nodes > 0 { winners.collect() } else { words.to_vec() };
-            return self.grow_private(spec, &[result, vec![0]].concat());
+                scores.chunks(candidates).map(|node| choose_vartime(node, &[]).cast_signed());
+            let result = winners.chain(sums.iter().copied()).chain([0]);
+            return self.grow_private(spec, &Vec::from_iter(result));
         }
         let result = words.split_last().filter(|_| got == nodes + open + 1);
         let (deviation, words) =
@@ -164,6 +172,10 @@ impl Boost {
             Self { round: self.round.saturating_add(1), open: Vec::new(), ..self.clone() };
         match spec.find_private_step(self.round) {
             PrivateStep::Counts => private_bins::refine(spec, &mut next, words, *deviation as f64),
+            _ if spec.has_rules() => {
+                let (winners, sums) = words.split_at(usize::try_from(nodes).unwrap_or(0));
+                next.grow_rules(spec, self, winners, sums, *deviation as f64)?;
+            }
             PrivateStep::Splits(_) => next.split_private(spec, self, words)?,
             PrivateStep::Leaves => next.fill_private(spec, self, words, *deviation as f64)?,
         }

@@ -14,6 +14,17 @@ pub const PRIVATE_CELLS: usize = 33;
 pub const CLASS_WEIGHT: u32 = 4;
 /// The least and the largest log-odds of the outermost cuts.
 const TAILS: [f64; 2] = [3.4, 6.5];
+/// The most log-odds that a cell counts as when rules space their cuts, after each round. Otherwise a
+/// value that many rows share would take most cuts.
+const CELL_CAPS: [f64; ROUNDS as usize] = [f64::INFINITY, 1.0, 0.5];
+/// Cases times the root of rho / 2 below which no joint model has beaten a bank's own. At epsilon 4,
+/// these are about 1,000 cases.
+const LEAST_SIGNAL: f64 = 400.0;
+
+/// Returns the rows of the rarer class that a training of so many `rounds` needs.
+pub(crate) fn count_needed_cases(multiplier: f64, rounds: u32) -> f64 {
+    LEAST_SIGNAL * 2.0 * multiplier / f64::from(rounds).sqrt()
+}
 
 /// Returns the words of a round: the counts of each numeric column, and in round 0 of each class.
 pub(super) fn count_words(spec: &BoostSpec, round: u32) -> u64 {
@@ -48,6 +59,33 @@ fn find_place(cuts: &[u32], weights: &[f64], mut wanted: f64) -> u32 {
     (start / GRID * GRID).clamp(GRID, MISSING_CUT - GRID)
 }
 
+/// Returns the log-odds of the cuts between so many `bins`, from -`tail` to `tail`. They are evenly
+/// spaced, except that a cell of these `weights` counts as at most `cap`.
+fn space_capped(weights: &[f64], tail: f64, cap: f64, bins: usize) -> Vec<f64> {
+    let all: f64 = weights.iter().sum();
+    let mut below = 0.0;
+    let mut ends = vec![-tail];
+    for weight in weights {
+        below += weight;
+        ends.push(libm::log(below / (all - below).max(0.0)).clamp(-tail, tail));
+    }
+    let spans =
+        Vec::from_iter(ends.iter().zip(ends.iter().skip(1)).map(|(start, end)| *start..*end));
+    let length: f64 = spans.iter().map(|span| (span.end - span.start).min(cap)).sum();
+    let find_odds = |cut: usize| {
+        let mut rest = length * cut as f64 / (bins - 2).max(1) as f64;
+        for span in &spans {
+            let width = span.end - span.start;
+            if rest < width.min(cap) {
+                return span.start + width * rest / width.min(cap);
+            }
+            rest -= width.min(cap);
+        }
+        tail
+    };
+    (0..bins.saturating_sub(1)).map(find_odds).collect()
+}
+
 /// Returns the rows of the negative and the positive class, given the words of round 0.
 pub(crate) fn read_classes(words: &[i64]) -> [f64; 2] {
     let counts = words.last_chunk().copied().unwrap_or_default();
@@ -61,7 +99,12 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64], deviatio
         let least = deviation / f64::from(CLASS_WEIGHT);
         let [negative, positive] = read_classes(words).map(|rows| rows.max(least));
         next.base = round_leaf(libm::log(positive / negative) + spec.find_sampling_shift());
+        // The deviation is that of three shares' noise.
+        let multiplier = deviation / (3.0 * spec.square_counts(0) as f64).sqrt();
+        let has_few_cases = negative.min(positive) < count_needed_cases(multiplier, spec.rounds());
+        next.cuts.extend(spec.has_rules().then(|| vec![has_few_cases.into()]));
     }
+    let cap = CELL_CAPS.get(next.round as usize - 1).copied().filter(|_| spec.has_rules());
     // A cell below this count is probably empty.
     let least = if is_last { deviation } else { 2.0 * deviation };
     let weigh =
@@ -75,14 +118,22 @@ pub(super) fn refine(spec: &BoostSpec, next: &mut Boost, words: &[i64], deviatio
         let bins =
             if is_last { spec.bins as usize - usize::from(has_missing) } else { PRIVATE_CELLS };
         let tail = libm::log(all / (2.0 * deviation)).clamp(TAILS[0], TAILS[1]);
-        cuts.extend((1..bins).map(|cut| {
-            let odds = tail * (2.0 * cut as f64 - bins as f64) / (bins - 2).max(1) as f64;
-            find_place(&cells, &weights, all / (1.0 + libm::exp(-odds)))
-        }));
+        let space = |cut| tail * (2.0 * cut as f64 - bins as f64) / (bins - 2).max(1) as f64;
+        let odds = match cap {
+            Some(cap) => space_capped(&weights, tail, cap, bins),
+            None => (1..bins).map(space).collect(),
+        };
+        cuts.extend(
+            odds.iter().map(|odds| find_place(&cells, &weights, all / (1.0 + libm::exp(-odds)))),
+        );
         cuts.dedup();
         let median = find_place(&cells, &weights, all / 2.0);
         medians.push(u32::try_from(cuts.partition_point(|cut| *cut <= median)).unwrap_or(0));
         cuts.extend(has_missing.then_some(MISSING_CUT));
     }
-    next.cuts.extend(is_last.then_some(medians));
+    if is_last {
+        // Rules have kept their mark for few cases after the cuts.
+        medians.extend(next.cuts.pop_if(|_| spec.has_rules()).into_iter().flatten());
+        next.cuts.push(medians);
+    }
 }

@@ -1,6 +1,6 @@
 //! Implements the noise of private trees, which follows from the job's multiplier alone.
 //!
-//! Every round is charged the same rho, 1 / (2 multiplier^2). A level of splits spends less, and
+//! Every round is charged the same rho, 1 / (2 multiplier^2), which a round of rules spends. In edition 7, a level of splits spends less, and
 //! the round of the leaves spends what the levels of its tree have left. A job has one set of
 //! parties, so each of them has been charged at least what it has spent, after any round.
 
@@ -11,7 +11,7 @@ use super::private::PrivateStep;
 use crate::policy::NoiseSpec;
 use crate::rejection::{Code, Rejection};
 
-/// The share of a round's rho that a level of splits spends.
+/// The share of a round's rho that a level of splits spends in edition 7.
 const SPLIT_SHARE: f64 = 0.75;
 /// The factor on all noise. It lowers delta by more than the samplers' truncation adds.
 const MARGIN: f64 = 1.001;
@@ -32,15 +32,16 @@ impl PrivateNoise {
     /// [`Code::BadManifest`] if there is no noise, or too much to draw.
     pub fn of(trees: &BoostSpec, noise: Option<&NoiseSpec>, round: u32) -> Result<Self, Rejection> {
         let multiplier = noise.map_or(0.0, |noise| MARGIN * noise.multiplier);
+        let split_share = if trees.has_rules() { 1.0 } else { SPLIT_SHARE };
         // A choice costs (range / scale)^2 / 8 (Cesar and Rogers, ALT 2021, lemma 3.2).
-        let scale = f64::from(SCORE_RANGE) * multiplier / (4.0 * SPLIT_SHARE).sqrt();
+        let scale = f64::from(SCORE_RANGE) * multiplier / (4.0 * split_share).sqrt();
         let choice = GumbelRule::with_scale(scale).ok_or_else(|| {
             let why = "noise of this size cannot be drawn; raise epsilon or train fewer trees";
             Rejection::new(Code::BadManifest, why)
         })?;
         let (squares, rounds) = match trees.find_private_step(round) {
             PrivateStep::Counts => (trees.square_counts(round).max(1), 1.0),
-            _ => (1 << (2 * ROW_BITS), 1.0 + f64::from(trees.depth) * (1.0 - SPLIT_SHARE)),
+            _ => (1 << (2 * ROW_BITS), 1.0 + f64::from(trees.depth) * (1.0 - split_share)),
         };
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "below 2^50")]
         let variance = (squares as f64 * multiplier * multiplier / rounds).ceil() as u64;

@@ -19,9 +19,11 @@ pub const BLURRED_EDITION: u8 = 6;
 /// The rules of private trees: sealed trees with differential privacy.
 pub const PRIVATE_EDITION: u8 = 7;
 /// The rules of sealed trees in which every sum gets noise before anything depends on it.
-pub(super) const NOISY_SUMS_EDITION: u8 = 8;
+pub const NOISY_SUMS_EDITION: u8 = 8;
+/// The rules of private trees that are chains of conditions, and grow side by side.
+pub const RULES_EDITION: u8 = 9;
 /// The highest edition that this version knows.
-pub const LAST_EDITION: u8 = NOISY_SUMS_EDITION;
+pub const LAST_EDITION: u8 = RULES_EDITION;
 
 /// The rules that an edition stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +72,8 @@ pub enum Growth {
     Staggered,
     /// Several trees of each output in every round.
     Bundled,
+    /// One chain of conditions in every round, whatever the learning rate is.
+    Rules,
 }
 
 impl TreeRules {
@@ -78,7 +82,7 @@ impl TreeRules {
     #[must_use]
     pub const fn of(trees: &BoostSpec) -> Self {
         use Binning::{Coarse, Fine, Noisy};
-        use Growth::{Bundled, Sequential, Staggered};
+        use Growth::{Bundled, Rules, Sequential, Staggered};
         use Splitting::{Bounded, Plain};
         use TreeKind::{Exact, Private, Sealed, SealedExactSplits, SealedExactValues};
         let (binning, splitting, growth, names_trees, kind) = match trees.edition {
@@ -89,6 +93,7 @@ impl TreeRules {
             BLURRED_EDITION => (Noisy, Bounded, Bundled, true, SealedExactSplits),
             PRIVATE_EDITION => (Noisy, Bounded, Sequential, true, Private),
             NOISY_SUMS_EDITION => (Noisy, Bounded, Bundled, true, Sealed),
+            RULES_EDITION => (Noisy, Bounded, Rules, true, Private),
             _ => (Coarse, Plain, Sequential, false, Exact),
         };
         Self { binning, splitting, growth, names_trees, kind }

@@ -37,7 +37,7 @@ impl BoostSpec {
     const fn overlaps(&self) -> bool {
         !matches!(TreeRules::of(self).growth, Growth::Sequential)
             && matches!(self.splits, Splits::Best)
-            && self.learning_rate * self.depth as f64 <= MOST_OVERLAP
+            && (self.has_rules() || self.learning_rate * self.depth as f64 <= MOST_OVERLAP)
     }
 
     /// Returns the number of rounds that one tree takes.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::bundles::GainDiscounts;
 use super::monotone::Constraints;
+use super::private_rules::is_rule;
 use super::rules::{Binning, Splitting, TreeRules};
 use super::splits::{GradientSums, SplitRule};
 use super::{BoostSpec, BoostStep, Buckets, HistogramLayout, ModelError, Splits};
@@ -69,7 +70,8 @@ pub struct BoostNode {
     /// What a row adds to its score here, in units of 2^-[`SCORE_BITS`].
     pub leaf: i64,
     /// Sum of second derivatives, as it was opened. An inner node of a bundled tree has the sum over its children. Sealed
-    /// trees have 0, except that a node which is still to be split may keep its opened value here.
+    /// trees have 0, except that a node which is still to be split may keep its opened value here. Private rules count the
+    /// conditions that the node's rows meet.
     pub hessian: i64,
     /// How it goes on, unless it is a leaf.
     pub split: Option<BoostSplit>,
@@ -234,7 +236,9 @@ impl Boost {
 
     /// Returns the number of words that the histograms of the [open nodes](Self::open_nodes) take.
     pub(crate) fn count_open_words(&self, spec: &BoostSpec) -> u64 {
-        if spec.is_sealed() {
+        if spec.has_rules() {
+            return spec.count_histogram_words(self.round);
+        } else if spec.is_sealed() {
             let nodes =
                 self.open_nodes(spec).count() + usize::from(spec.compares_loss_in(self.round));
             return nodes as u64 * spec.count_searched_words();
@@ -472,7 +476,7 @@ impl Boost {
                     None => u64::from(spec.bins) + 1,
                 });
                 let known = width.is_some_and(|width| u64::from(split.value) < width);
-                if !known || split.first != next || depth >= spec.depth {
+                if !known || split.first != next || depth >= spec.count_split_levels() {
                     return false;
                 }
                 depths.extend([depth + 1; 2]);
@@ -480,6 +484,8 @@ impl Boost {
             }
             next as usize == tree.nodes.len()
         };
+        let are_levels = spec.list_are_levels();
+        let has_shape = |tree| !spec.has_rules() || is_rule(tree, &are_levels, spec.depth);
         let numbers = columns.iter().filter(|levels| levels.is_none()).count();
         let are_bins = |cuts: &Vec<u32>| cuts.len() < spec.bins as usize && cuts.is_sorted();
         let cuts = self.read_column_cuts(spec);
@@ -487,6 +493,7 @@ impl Boost {
         cuts && self.base.unsigned_abs() <= MOST_LEAF
             && trees.len().is_multiple_of(spec.outputs())
             && trees.iter().all(is_tree)
+            && trees.iter().all(has_shape)
     }
 
     /// Trees that grow no more, and those that do.

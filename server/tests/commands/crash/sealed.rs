@@ -156,7 +156,7 @@ fn sealed_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
 
 #[test]
 fn private_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
-    train_through_crashes("--epsilon 4 --rounds 10 --depth 3", 10, Victims::InTurn);
+    train_through_crashes("--epsilon 4 --rounds 28 --depth 3", 28, Victims::InTurn);
 }
 
 mod long {
@@ -169,7 +169,13 @@ mod long {
 
     #[test]
     fn private_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
-        train_through_crashes("--epsilon 4 --rounds 10 --depth 3", 10, Victims::All);
+        train_through_crashes("--epsilon 4 --rounds 28 --depth 3", 28, Victims::All);
+    }
+
+    #[test]
+    fn complete_private_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
+        // No rule has so many conditions.
+        train_through_crashes("--epsilon 4 --rounds 3 --depth 7", 3, Victims::InTurn);
     }
 }
 

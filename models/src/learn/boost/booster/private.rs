@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use quorate_crypto::search::private::ROW_BITS;
 use quorate_kernels::column::BinnedColumn;
+use quorate_protocols::internal::{Condition, SCORE_LENGTH};
 use quorate_protocols::model::Boost;
 use quorate_protocols::sealed::{
     CLASS_WEIGHT, FULL_ODDS, PRIVATE_CELLS, PrivateStep, Side, draw_sides, shorten,
@@ -29,12 +30,12 @@ use crate::rows::customers::{Customers, RowScore};
 use crate::rows::data::weigh_once;
 
 /// Bits that a party drops from its sums. Rare cases leave a negative row less than one unit.
-const FINE_BITS: u32 = 12;
+pub(super) const FINE_BITS: u32 = 12;
 /// The weight 1.
 const FULL: f64 = (1u32 << (ROW_BITS + FINE_BITS)) as f64;
 /// The longest vector of a customer's scores. It is below [`FULL`], because each node or leaf that a
 /// customer reaches adds its own rounding.
-const CUSTOMER_LENGTH: u32 = 4000 << FINE_BITS;
+pub(super) const CUSTOMER_LENGTH: u32 = SCORE_LENGTH << FINE_BITS;
 
 /// Returns the body of a round, given the words of [`Booster::private`].
 pub(super) fn finish(spec: &BoostSpec, boost: &Boost, mut words: Vec<i64>) -> Vec<i64> {
@@ -79,19 +80,25 @@ fn score_rows(
     block.labels.iter().zip(&block.private_weights).zip(nodes).map(score).collect()
 }
 
-/// Returns the score of each of the `sides` of a node.
-fn score_sides(histogram: &[i64], layout: &HistogramLayout, sides: &[Side]) -> Vec<i64> {
+/// Returns the score of each candidate of a search.
+pub(super) fn score_candidates(
+    histogram: impl Iterator<Item = i64>,
+    layout: &HistogramLayout,
+    candidates: impl Iterator<Item = Condition>,
+) -> Vec<i64> {
     let mut below = vec![0];
-    histogram.iter().for_each(|cell| below.push(below[below.len() - 1] + cell));
-    let score = |Side { split, is_right, .. }: &Side| {
+    histogram.for_each(|cell| below.push(below[below.len() - 1] + cell));
+    let score = |Condition { side, end: interval_end, .. }: Condition| {
+        let Side { split, is_right, .. } = side;
         let column = layout.columns[split.column as usize];
         let (cut, end) = (column.start + split.value as usize, column.start + column.width);
         // The last cell of a number holds the missing values.
         let last = if split.is_level { cut + 1 } else { end - usize::from(split.missing_left) };
+        let last = interval_end.map_or(last, |bin| column.start + bin as usize);
         let right = below[last] - below[cut];
-        if *is_right { right } else { below[end] - below[column.start] - right }
+        if is_right { right } else { below[end] - below[column.start] - right }
     };
-    sides.iter().map(score).collect()
+    candidates.map(score).collect()
 }
 
 /// What decides the score of each row in a round of splits or leaves.
@@ -131,6 +138,9 @@ impl Booster {
             return self.count_private_cells((spec, rows), boost, to_len(open)?);
         }
         let layout = self.bin_rows(&spec.with_precision_for(&boost.cuts), boost, rows)?;
+        if spec.has_rules() {
+            return self.sum_rules(spec, boost, &layout, rows.find_customers());
+        }
         let (shift, customers) = (spec.find_sampling_shift(), rows.find_customers());
         let mut round = TreeRound { boost, layout: &layout, bars: None, shift, customers };
         if step == PrivateStep::Leaves {
@@ -140,7 +150,11 @@ impl Booster {
         round.bars = Some(&bars);
         let histograms = self.sum_nodes(spec, &round, bars.len())?;
         let nodes = histograms.chunks(layout.cells);
-        Ok(nodes.flat_map(|histogram| score_sides(histogram, &layout, &sides)).collect())
+        let score = |histogram: &[i64]| {
+            let candidates = sides.iter().copied().map(Condition::from);
+            score_candidates(histogram.iter().copied(), &layout, candidates)
+        };
+        Ok(nodes.flat_map(score).collect())
     }
 
     /// Counts the rows in the cells of each numeric column, and then by class up to `len` words.
@@ -155,7 +169,7 @@ impl Booster {
         let uncounted = rows.find_customers().map(choose).transpose()?;
         self.sum_placed((spec, rows), len, |block, held_out, words| {
             let held_out = uncounted.as_ref().map_or(held_out, |all| &all[block.number()]);
-            let (cells, classes) = words.split_at_mut(boost.cuts.len() * width);
+            let (cells, classes) = words.split_at_mut(len - len % width);
             let labels = block.roles.weighted_labels().zip(held_out);
             for ((label, once), is_held_out) in labels.filter(|_| boost.round == 0) {
                 let weight = once * i64::from(!is_held_out) * i64::from(CLASS_WEIGHT);

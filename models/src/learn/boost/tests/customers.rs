@@ -1,11 +1,10 @@
 //! What all rows of one customer can add to a round of private trees.
 
-use quorate_protocols::sealed::{CLASS_WEIGHT, PrivateStep, draw_sides};
+use quorate_protocols::sealed::{CLASS_WEIGHT, PrivateStep};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::blurred::make_trees;
-use super::private::{PrivateJob, subtract};
+use super::private::{PrivateJob, make_both_editions, split_upload, subtract};
 use super::*;
 use crate::rows::blocks::{BlockSource, RowBlocks};
 use crate::rows::fit::FittedBlocks;
@@ -43,36 +42,34 @@ fn read<'a>(
 }
 
 /// Returns the share of a round's rho that a change of its upload costs, by the proof.
-fn find_cost(spec: &BoostSpec, boost: &Boost, moved: &[i64]) -> f64 {
-    let squares = moved.iter().map(|word| (*word as f64).powi(2)).sum::<f64>();
-    match spec.find_private_step(boost.round) {
-        PrivateStep::Counts => {
-            let classes = if boost.round == 0 { f64::from(CLASS_WEIGHT).powi(2) } else { 0.0 };
-            squares / (boost.cuts.len() as f64 + classes)
-        }
-        PrivateStep::Leaves => squares / ROW.powi(2),
-        PrivateStep::Splits(_) => {
-            // The fold adds 1 to a node's width, and the drawn integers 8.
-            let width = |node: &[i64]| match (node.iter().min(), node.iter().max()) {
-                (Some(0), Some(0)) => 0.0,
-                (low, high) => (high.unwrap().max(&0) - low.unwrap().min(&0) + 9) as f64,
-            };
-            let nodes = moved.chunks(draw_sides(spec, boost).len());
-            nodes.map(|node| (width(node) / WIDTH).powi(2)).sum()
-        }
+pub(super) fn find_cost(spec: &BoostSpec, boost: &Boost, moved: &[i64]) -> f64 {
+    let (scores, sums) = split_upload(spec, boost.round, moved);
+    let squares = sums.iter().map(|word| (*word as f64).powi(2)).sum::<f64>();
+    if spec.find_private_step(boost.round) == PrivateStep::Counts {
+        let classes = if boost.round == 0 { f64::from(CLASS_WEIGHT).powi(2) } else { 0.0 };
+        let numbers = spec.features().filter(Option::is_none).count();
+        return squares / (numbers as f64 + classes);
     }
+    // The fold adds 1 to a node's width, and the drawn integers 8.
+    let width = |node: &[i64]| match (node.iter().min(), node.iter().max()) {
+        (Some(0), Some(0)) => 0.0,
+        (low, high) => (high.unwrap().max(&0) - low.unwrap().min(&0) + 9) as f64,
+    };
+    let nodes = scores.chunks(spec.count_candidates());
+    nodes.map(|node| (width(node) / WIDTH).powi(2)).sum::<f64>() + squares / ROW.powi(2)
 }
 
 /// Returns the highest cost of any customer, in rounds of counts, of splits and of leaves.
-fn find_highest_costs(seed: u64, rows: u32, key: Option<&str>) -> [f64; 3] {
+fn find_highest_costs(plain: &BoostSpec, seed: u64, rows: u32, key: Option<&str>) -> [f64; 3] {
     let rng = &mut ChaCha20Rng::seed_from_u64(seed);
     let spec = BoostSpec {
-        trees: 2,
-        depth: [7, 3, 1][usize::try_from(seed % 3).unwrap()],
+        // Rules then fill all searches of a round, and copy conditions.
+        trees: if plain.has_rules() { 9 } else { 2 },
+        depth: [if plain.has_rules() { 6 } else { 7 }, 3, 1][usize::try_from(seed % 3).unwrap()],
         // The higher rate drives the scores to both extremes.
         learning_rate: if seed.is_multiple_of(2) { 0.24 } else { 10.0 },
         held_out_permille: if seed % 4 < 2 { 0 } else { 300 },
-        ..make_trees(2, None).with_private_defaults()
+        ..plain.clone()
     };
     let (job, rows) = (PrivateJob::new(spec.clone(), 4.0, 0.05), draw_rows(rng, rows));
     let without =
@@ -99,10 +96,12 @@ fn find_highest_costs(seed: u64, rows: u32, key: Option<&str>) -> [f64; 3] {
 
 #[test]
 fn one_customer_moves_each_round_by_no_more_than_one_row() {
-    // The last table has two blocks.
-    for (seed, rows) in (0..12).map(|seed| (seed, 600)).chain([(13, 20_000)]) {
-        let costs = find_highest_costs(seed, rows, Some("card"));
-        assert!(costs.iter().all(|cost| (0.9..=1.0).contains(cost)), "{seed}: {costs:?}");
+    for spec in make_both_editions(2) {
+        // The last table has two blocks.
+        for (seed, rows) in (0..12).map(|seed| (seed, 600)).chain([(13, 20_000)]) {
+            let costs = find_highest_costs(&spec, seed, rows, Some("card"));
+            assert!(costs.iter().all(|cost| (0.9..=1.0).contains(cost)), "{seed}: {costs:?}");
+        }
+        assert!(find_highest_costs(&spec, 1, 600, None).iter().all(|cost| *cost > 100.0));
     }
-    assert!(find_highest_costs(1, 600, None).iter().all(|cost| *cost > 100.0));
 }

@@ -71,9 +71,24 @@ impl PrivateJob {
             .unwrap()
     }
 
-    fn upload(&self, state: &ModelState, data: &Dataset) -> Vec<i64> {
+    pub(super) fn upload(&self, state: &ModelState, data: &Dataset) -> Vec<i64> {
         Booster::contribution(&mut None, &self.spec, state, data).unwrap()
     }
+}
+
+/// Returns the default trees of edition 7 and the default rules, over so many columns.
+pub(super) fn make_both_editions(columns: usize) -> [BoostSpec; 2] {
+    let plain = make_trees(columns, None);
+    [plain.clone().with_private_defaults(), plain.with_rule_defaults()]
+}
+
+/// Returns the words of an upload that belong to its searches, and the open words.
+pub(super) fn split_upload<'a>(
+    spec: &BoostSpec,
+    round: u32,
+    words: &'a [i64],
+) -> (&'a [i64], &'a [i64]) {
+    words.split_at(usize::try_from(spec.count_histogram_words(round)).unwrap())
 }
 
 pub(super) fn subtract(first: &[i64], second: &[i64]) -> Vec<i64> {
@@ -139,9 +154,6 @@ fn default_trees_find_a_rare_corner_and_a_missing_value() {
     let mut data =
         make_rows(60_000, 4, |row| u32::from(row[0] > 0.9 && row[1] < 0.3 || row[2] < 0.02));
     data.numeric.iter_mut().skip(2).step_by(4).filter(|u| **u < 0.02).for_each(|u| *u = f64::NAN);
-    let job = PrivateJob::new(make_trees(4, None).with_private_defaults(), 4.0, 1.0);
-    let state = job.train(&data, |_| {});
-    assert!(state.is_well_formed(&job.manifest.workload));
     let rows: [&[f64]; 5] = [
         &[0.95, 0.1, 0.5, 0.5],
         &[0.5, 0.5, f64::NAN, 0.5],
@@ -149,14 +161,26 @@ fn default_trees_find_a_rare_corner_and_a_missing_value() {
         &[0.7, 0.1, 0.5, 0.5],
         &[0.5, 0.5, 0.5, f64::NAN],
     ];
-    let scores = score_values(&job.spec, &state, &rows);
-    let is_found = Vec::from_iter(scores.iter().map(|score| *score > 0.5));
-    assert_eq!(is_found, [true, true, false, false, false], "{scores:?}");
+    for spec in make_both_editions(4) {
+        let job = PrivateJob::new(spec, 4.0, 1.0);
+        let state = job.train(&data, |_| {});
+        assert!(state.is_well_formed(&job.manifest.workload));
+        let scores = score_values(&job.spec, &state, &rows);
+        let is_found = Vec::from_iter(scores.iter().map(|score| *score > 0.5));
+        assert_eq!(is_found, [true, true, false, false, false], "{scores:?}");
+    }
 }
 
 #[test]
 fn a_weight_for_each_class_only_shifts_the_scores() {
-    let plain = BoostSpec { trees: 6, ..make_trees(1, None).with_private_defaults() };
+    for spec in make_both_editions(1) {
+        // The initial score seeds the candidates, so both trainings must come to rest.
+        let trees = if spec.has_rules() { 30 } else { 6 };
+        check_shift(BoostSpec { trees, ..spec });
+    }
+}
+
+fn check_shift(plain: BoostSpec) {
     let mut weighted = plain.clone();
     weighted.schema.add_role("w", ColumnRole::Weight(WeightBounds::new(20.0, Some(1.0))));
     let row = |row: u32| match row % 100 >= 80 && row.is_multiple_of(3) {
@@ -178,7 +202,14 @@ fn a_weight_for_each_class_only_shifts_the_scores() {
 
 #[test]
 fn any_result_gives_well_formed_trees() {
-    let spec = BoostSpec { trees: 2, depth: 2, ..make_trees(2, None).with_private_defaults() };
+    for spec in make_both_editions(2) {
+        // Rules then also copy conditions.
+        let trees = if spec.has_rules() { 6 } else { 2 };
+        check_any_result(&BoostSpec { trees, depth: 2, ..spec });
+    }
+}
+
+fn check_any_result(spec: &BoostSpec) {
     let workload = Workload::from(spec.clone());
     for shift in 0..64 {
         let mut state = ModelState::initial(&workload, &DEFAULT_CODE, &Hash([0; 32]));
@@ -235,20 +266,21 @@ fn attack(job: &PrivateJob, how: Attack, (run, is_planted): (u32, bool)) -> [f64
     let mut state = ModelState::initial(workload, &DEFAULT_CODE, &Hash([0; 32]));
     for round in 0..job.spec.rounds() {
         let (mut known, own) = (job.upload(&state, &others), job.upload(&state, &planted));
-        let is_search = matches!(job.spec.find_private_step(round), PrivateStep::Splits(_));
-        if let (Attack::Park(edge), true) = (how, is_search) {
-            known.fill(edge - 1);
+        let (scores, sums) = split_upload(&job.spec, round, &own);
+        if let Attack::Park(edge) = how {
+            known[..scores.len()].fill(edge - 1);
         }
         let add = |(known, own): (&i64, &i64)| known.wrapping_add(own * i64::from(is_planted));
         let result = job.open((run, round), &state, known.iter().zip(&own).map(add).collect());
         let (deviation, words) = result.body.split_last().unwrap();
-        if is_search {
-            let winner = quorate_crypto::search::read_winner(own.len(), words[0].cast_unsigned());
-            evidence[0] += own[winner] as f64 / ROW as f64;
-        } else {
-            let weigh = |(seen, own): (i64, &i64)| (seen * own) as f64 / deviation.pow(2) as f64;
-            evidence[1] += subtract(words, &known).into_iter().zip(&own).map(weigh).sum::<f64>();
+        let (winners, opened) = words.split_at(words.len() - sums.len());
+        for (search, word) in scores.chunks(job.spec.count_candidates()).zip(winners) {
+            let winner = quorate_crypto::search::read_winner(search.len(), word.cast_unsigned());
+            evidence[0] += search[winner] as f64 / ROW as f64;
         }
+        let weigh = |(seen, own): (i64, &i64)| (seen * own) as f64 / deviation.pow(2) as f64;
+        let unexplained = subtract(opened, &known[scores.len()..]);
+        evidence[1] += unexplained.into_iter().zip(sums).map(weigh).sum::<f64>();
         state = state.advance(workload, round, &result).unwrap();
     }
     [evidence[0], evidence[1], evidence[0] + evidence[1]]
@@ -280,8 +312,15 @@ fn audit(job: &PrivateJob, how: Attack, attacks: usize, runs: usize) -> f64 {
 
 /// Audits the stated noise, and a share of it that so many runs must expose.
 fn check_audit(runs: usize, weak_share: f64) {
+    for spec in make_both_editions(1) {
+        // The second round of rules has two searches, and the third has a search and leaves.
+        let depth = if spec.has_rules() { 2 } else { 1 };
+        check_edition(&BoostSpec { trees: 2, depth, ..spec }, runs, weak_share);
+    }
+}
+
+fn check_edition(spec: &BoostSpec, runs: usize, weak_share: f64) {
     const EPSILON: f64 = 1.0;
-    let spec = BoostSpec { trees: 2, depth: 1, ..make_trees(1, None).with_private_defaults() };
     let parked = FOLD_EDGES.into_iter().chain([0, i64::MIN + 1]).map(Attack::Park);
     let attacks = Vec::from_iter([Attack::Watch, Attack::Flood].into_iter().chain(parked));
     let [stated, weak] = [1.0, weak_share].map(|share| {
