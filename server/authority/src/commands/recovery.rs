@@ -329,7 +329,7 @@ async fn succeed(
     open_accounts(store, &accounts, &Books::default()).await?;
     say!(
         "this authority now knows the budgets and sums that --as-at knows; each party checks that its own jobs are \
-         among them, and must repeat `quorate party agree`"
+         among them. Only a party that had consented repeats `quorate party agree`"
     );
     Ok(())
 }
