@@ -8,7 +8,7 @@ many and as deep trees as the sealed ones, and XGBoost on a sample of the rows.
 
 `--only growth` trains 20 trees on 10 and on 100 times the rows at one bank, with 8 GB of address space. It needs 30 GB in `TMPDIR`.
 
-    large.py target/release/quorate [--rows 1000000] [--only exact,sealed,peers,cores] [--rare] [--earlier BINARY] [--json]
+    large.py target/release/quorate [--rows 1000000] [--only exact,sealed,private,peers,cores] [--rare] [--earlier BINARY] [--json]
 """
 
 from __future__ import annotations
@@ -87,8 +87,11 @@ def train(
         with Services(
             binary, Path(name), authority_count=2 if sealed else 1
         ) as services:
-            saved = ["--model", str(model)] if model else []
-            return services.run_created(flags, files, ["--json", *saved])
+            # With --model, the time of a party would include its adapted model.
+            run = services.run_created(flags, files, ["--json"])
+            if model:
+                services.command(["job", "result", run.job, "--out", str(model)])
+            return run
 
 
 def time_peer(name: str, files: list[Path], later: Path | None) -> dict[str, float]:
@@ -168,9 +171,10 @@ def measure(
         found["earlier_sealed_cpu_seconds"] = run.cpu
         found["earlier_sealed_private_bytes_per_row"] = run.roles["party"].private / rows
         peers.append("earlier_sealed")
-    for kind in (kind for kind in ("exact", "sealed") if kind in parts):
+    for kind in (kind for kind in ("exact", "sealed", "private") if kind in parts):
         model = folder / f"{kind}.json" if later else None
-        run = train(binary, files, sealed=kind == "sealed", model=model)
+        more = ("--epsilon", "4") if kind == "private" else ()
+        run = train(binary, files, sealed=kind != "exact", more=more, model=model)
         found[f"{kind}_cpu_seconds"] = run.cpu
         found[f"{kind}_parties_cpu_seconds"] = run.roles["party"].cpu
         found[f"{kind}_party_bytes_per_row"] = run.roles["party"].peak / rows
@@ -193,7 +197,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
     parser.add_argument("--rows", type=int, default=1_000_000, help="rows of each bank")
-    parser.add_argument("--only", default="exact,sealed,peers,cores")
+    parser.add_argument("--only", default="exact,sealed,private,peers,cores")
     parser.add_argument("--rare", action="store_true", help="1 %% cases instead of 63 %%")
     parser.add_argument("--earlier", type=Path, help="another program, as a peer")
     parser.add_argument("--json", action="store_true")

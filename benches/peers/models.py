@@ -95,6 +95,8 @@ class Trained:
     seconds: float
     sent: list[int]
     cpu: float
+    #: The text of its file.
+    model: str
 
 
 def write_job_file(schema: Path, model: str, parties: int, edition: int | None) -> Path:
@@ -146,14 +148,16 @@ def together(
             settings = ["--train", str(schema), "--model", model, "--parties", str(len(files))]
             if has_job_file or edition is not None:
                 settings = [str(write_job_file(schema, model, len(files), edition))]
-            own = ["--model", str(folder / "model.json")]
-            job = services.run_created([*settings, *more], files, own)
+            # With --model, the time of a party would include its adapted model.
+            job = services.run_created([*settings, *more], files)
+            services.command(["job", "result", job.job, "--out", str(folder / "model.json")])
             report = services.read(f"/v1/jobs/{job.job}/report")
         scores = folder / "scores.csv"
         run("predict", str(folder / "model.json"), str(folder / "new.csv"), "--out", str(scores))
         found = pd.read_csv(scores).iloc[:, -1].to_numpy()
+        text = (folder / "model.json").read_text()
     sent = [opened["bytes_up"] // len(files) for opened in report]
-    return Trained(found, job.wall, sent, job.cpu)
+    return Trained(found, job.wall, sent, job.cpu, text)
 
 
 def apart(binary: Path, scorer: Scorer) -> Found:

@@ -1,10 +1,14 @@
 //! `quorate data`: data to try protocols and trainings on.
 
+use std::fs;
 use std::path::PathBuf;
 
+use anyhow::{Context as _, ensure};
 use clap::{Args, Subcommand};
+use quorate_client::internal::{InventedTable, invent_tables};
 use quorate_client::payments::generate::{self, PaymentsSpec};
 use quorate_service::say;
+use serde_json::json;
 
 use super::canaries::{self, CanaryArgs};
 
@@ -17,12 +21,27 @@ pub(super) struct DataArgs {
 
 #[derive(Debug, Subcommand)]
 enum DataCommand {
+    /// Generate the tutorial's payments: May and June of three banks, made to show a gain from private trees.
+    Banks(BanksArgs),
     /// Generate payment data: the network's payments, each bank's accounts and, for evaluation only, the type of each
     /// anomaly.
     Payments(PaymentsArgs),
     /// Add randomly chosen mislabelled rows to a training table. `quorate job create --audit` then tests whether the
     /// noise hides them.
     Canaries(CanaryArgs),
+}
+
+#[derive(Debug, Args)]
+struct BanksArgs {
+    /// Random seed. The same seed produces the same files.
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// Output folder for the tables. It must be new or empty.
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    /// Summary of the written files as one JSON object.
+    #[arg(long)]
+    json: bool,
 }
 
 #[derive(Debug, Args)]
@@ -53,6 +72,7 @@ struct PaymentsArgs {
 /// When a setting is out of bounds, or the folder cannot be written to or is not empty.
 pub(super) fn run(args: &DataArgs) -> anyhow::Result<()> {
     let args = match &args.what {
+        DataCommand::Banks(args) => return write_banks(args),
         DataCommand::Payments(args) => args,
         DataCommand::Canaries(args) => return canaries::run(args),
     };
@@ -67,6 +87,29 @@ pub(super) fn run(args: &DataArgs) -> anyhow::Result<()> {
             written.accounts,
             out.display()
         );
+    }
+    Ok(())
+}
+
+fn write_banks(args: &BanksArgs) -> anyhow::Result<()> {
+    let folder = args.out.display();
+    fs::create_dir_all(&args.out).with_context(|| format!("cannot create the folder {folder}"))?;
+    // The names are those of real exports too.
+    ensure!(
+        fs::read_dir(&args.out)?.next().is_none(),
+        "{folder} is not empty; choose another --out"
+    );
+    let mut files = Vec::new();
+    for InventedTable { file_name, text, rows, frauds } in invent_tables(args.seed) {
+        let file = args.out.join(file_name);
+        fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
+        if !args.json {
+            say!("{}: {rows} payments, {frauds} of them frauds", file.display());
+        }
+        files.push(json!({ "file": file.to_string_lossy(), "rows": rows, "frauds": frauds }));
+    }
+    if args.json {
+        say!("{}", json!({ "files": files }));
     }
     Ok(())
 }

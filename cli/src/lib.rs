@@ -14,6 +14,7 @@ mod dp;
 mod drift;
 mod export_faults;
 mod export_files;
+mod gains;
 mod invite;
 mod job;
 mod job_ids;

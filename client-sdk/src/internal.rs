@@ -8,13 +8,15 @@ pub use quorate_models::internal::is_month;
 pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::use_clipped_steps;
-pub use quorate_models::internal::write_beside;
 pub use quorate_models::internal::{
     AccountMatches, ForestSeeds, PaymentFile, PaymentRating, PaymentRules, PaymentScore,
     PaymentsModel, PaymentsRequest, PaymentsSource, PaymentsTraining, RequestedAccounts,
     count_unscored, find_count_sigma, pair_scores, plan_in_clear, plan_payments, score_held_out,
 };
 pub use quorate_models::internal::{AdaptEvent, AdaptInput, ChosenModel, MonthlyModels, adapt};
+pub use quorate_models::internal::{
+    BankModel, BankScores, InventedTable, invent_tables, replace_private_file, write_beside,
+};
 pub use quorate_models::internal::{Gain, GainFigures, PairedScores, Trial, TrialBank, Verdict};
 pub use quorate_models::internal::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,

@@ -1,15 +1,16 @@
 //! What the party needs of this crate. Only Quorate's own crates may use this module; it can change
 //! in any release.
 
+pub use crate::invented_banks::{InventedTable, invent_tables};
 pub use crate::job::draft::JobDraft;
 pub use crate::job::payments::{PaymentsRequest, plan_payments};
 pub use crate::job::resolve::Services;
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
 pub use crate::judge::adapt::{
-    AdaptEvent, AdaptInput, AdaptReport, ChosenModel, MonthlyModels, adapt,
+    AdaptEvent, AdaptInput, AdaptReport, BankModel, ChosenModel, MonthlyModels, adapt,
 };
-pub use crate::judge::choice::gain::{Gain, GainFigures, PairedScores, Verdict};
+pub use crate::judge::choice::gain::{BankScores, Gain, GainFigures, PairedScores, Verdict};
 pub use crate::judge::choice::regression::find_regression;
 pub use crate::judge::choice::trial::{Trial, TrialBank};
 pub use crate::judge::month::labels::find_label_fault;
@@ -34,7 +35,7 @@ pub use crate::payments::training::{
 pub use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
 };
-pub use crate::replacing::write_beside;
+pub use crate::replacing::{replace_private_file, write_beside};
 pub use crate::rows::blocks::RowBlocks;
 pub use crate::rows::fit::{FittedBlocks, check_sharded};
 pub use crate::rows::scaling_check::find_scaling_fault;

@@ -23,6 +23,7 @@ mod error;
 mod export;
 #[doc(hidden)]
 pub mod internal;
+mod invented_banks;
 pub mod job;
 mod judge;
 pub mod learn;

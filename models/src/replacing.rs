@@ -1,6 +1,7 @@
 //! Implements the writing of a file that others may read at the same time.
 
 use std::io::Write as _;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -32,6 +33,19 @@ pub fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathB
 /// # Errors
 /// When the file cannot be written.
 pub fn replace_file(file: &Path, content: &[u8]) -> io::Result<()> {
+    replace(file, content, None)
+}
+
+/// As [`replace_file`], but only the file's owner can read it.
+///
+/// # Errors
+/// When the file cannot be written.
+pub fn replace_private_file(file: &Path, content: &[u8]) -> io::Result<()> {
+    replace(file, content, Some(fs::Permissions::from_mode(0o600)))
+}
+
+/// Without `permissions`, the file keeps its own.
+fn replace(file: &Path, content: &[u8], permissions: Option<fs::Permissions>) -> io::Result<()> {
     // Of a link the file behind it is replaced.
     let file = &fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
     let before = fs::metadata(file).ok();
@@ -43,8 +57,12 @@ pub fn replace_file(file: &Path, content: &[u8]) -> io::Result<()> {
     let mut name = file.file_name().unwrap_or_default().to_owned();
     name.push(format!(".{}.part", hex::encode(random)));
     let new = file.with_file_name(name);
-    let written = fs::File::create_new(&new).and_then(|mut to| {
-        if let Some(before) = &before {
+    let mut options = fs::File::options();
+    options.write(true).create_new(true);
+    // Another user who opened the new file before its permissions change could still read it.
+    options.mode(permissions.as_ref().map_or(0o666, fs::Permissions::mode));
+    let written = options.open(&new).and_then(|mut to| {
+        if let Some(before) = before.as_ref().filter(|_| permissions.is_none()) {
             to.set_permissions(before.permissions())?;
         }
         to.write_all(content)?;
@@ -56,7 +74,10 @@ pub fn replace_file(file: &Path, content: &[u8]) -> io::Result<()> {
     }
     match (replaced, before) {
         // A folder may take no new file, and a file that is mounted by itself cannot be replaced.
-        (Err(error), Some(_)) if is_about_folder(&error) => fs::write(file, content),
+        (Err(error), Some(_)) if is_about_folder(&error) => {
+            permissions.map_or(Ok(()), |permissions| fs::set_permissions(file, permissions))?;
+            fs::write(file, content)
+        }
         (replaced, _) => replaced,
     }
 }

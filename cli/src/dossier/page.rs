@@ -5,7 +5,7 @@ use core::fmt::Write as _;
 use quorate_pages::{Clean, Escaped, HtmlTable, document};
 
 use super::claims::{Claim, ClaimSupport, Dossier, FigureTable};
-use crate::train::GainTable;
+use crate::gains::GainTable;
 
 const STYLE: &str = "\
 body{margin:2rem auto;max-width:60rem;padding:0 1rem;font:15px/1.5 system-ui,sans-serif;color:#1c1f23;background:#fff}\

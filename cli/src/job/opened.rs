@@ -214,6 +214,12 @@ impl<'a> OpenedJob<'a> {
         let history = history.take_while(|opened| opened.round <= round).collect();
         let mut model = ModelDocument::new(ModelFile::new(manifest, state, history), manifest);
         model.add_status(self.status, companions(self.client, self.status).await);
+        // The model is whole without these counts.
+        if manifest.opens_class_rows()
+            && let Ok(first) = self.fetch(0).await
+        {
+            model.provenance.class_rows = manifest.read_class_rows(&first);
+        }
         model
     }
 }

@@ -4,10 +4,9 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use quorate_client::internal::{AdaptEvent, AdaptInput, adapt};
+use quorate_client::internal::{AdaptEvent, AdaptInput, adapt, replace_private_file};
 use quorate_client::learn::data::Hints;
-use quorate_client::learn::model_file::ModelFile;
-use quorate_client::result_file::replace_file;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::TableOrigin;
 use quorate_client::table::args::TableArgs;
@@ -24,11 +23,11 @@ pub(crate) struct AdaptArgs {
     model: PathBuf,
     /// Table with your labelled rows and all your columns: a file, a folder of parts, or - for standard input.
     rows: PathBuf,
-    /// Table with labelled rows that the joint model has not seen, on which the candidates are compared. The default is the
+    /// Table with labelled rows that the joint model has not seen, on which the models are measured. The default is the
     /// newest part of ROWS.
     #[arg(long, value_name = "TABLE")]
     validation: Option<PathBuf>,
-    /// Output file for the adapted model. Protect it like your table.
+    /// Output file for the adapted model, which only you can read. Protect it like your table.
     #[arg(long, value_name = "FILE.json", default_value = "adapted.json", output_file())]
     out: PathBuf,
     /// Schema file whose keys `rename`, `values` and `units` map the tables to the joint model's columns. Its `customer`,
@@ -61,12 +60,12 @@ pub(super) fn run(args: &AdaptArgs) -> anyhow::Result<()> {
         kept: args.keep.clone(),
     };
     let (model, report) =
-        adapt(&ModelFile::read(&args.model)?, &input, &mut |event| match event {
+        adapt(&ModelDocument::read(&args.model)?, &input, &mut |event| match event {
             AdaptEvent::Warning(text) => tell(MessageLevel::Warning, text),
             AdaptEvent::Step(text) => tell_plain(text),
         })?;
     let out = args.out.display();
-    replace_file(&args.out, &serde_json::to_vec(&model.document(None)?)?)
+    replace_private_file(&args.out, &serde_json::to_vec(&model.document(None)?)?)
         .with_context(|| format!("cannot write {out}"))?;
     if args.json {
         let mut keys = json!(report);

@@ -9,6 +9,7 @@ use quorate_client::learn::compare::{JointAndOwn, ModelQuality};
 use quorate_client::party::PartyEvent;
 use quorate_protocols::wire::Name;
 
+use super::progress;
 use super::throttle::describe_work;
 use crate::job::outcome_text;
 use crate::job_ids::short;
@@ -47,12 +48,19 @@ pub(super) fn describe_stop() -> String {
 
 /// A closed pipe ends the printing, not the party.
 fn print(line: &str) {
-    let mut out = std::io::stdout().lock();
-    let _ = writeln!(out, "{line}").and_then(|()| out.flush());
+    progress::suspend(|| {
+        let mut out = std::io::stdout().lock();
+        let _ = writeln!(out, "{line}").and_then(|()| out.flush());
+    });
 }
 
 pub(super) fn print_json(event: &PartyEvent) {
-    let Ok(line) = serde_json::to_string(event) else { return };
+    print_object(event);
+}
+
+/// Prints an object as one line of JSON.
+pub(super) fn print_object(object: &impl serde::Serialize) {
+    let Ok(line) = serde_json::to_string(object) else { return };
     match (JOB.try_with(Hex32::to_string), line.strip_suffix('}')) {
         (Ok(job), Some(open)) => print(&format!("{open},\"of\":\"{job}\"}}")),
         _ => print(&line),
@@ -67,7 +75,11 @@ pub(super) fn print_text(text: &str) {
 pub(super) fn print_line(event: &PartyEvent) {
     let job = JOB.try_with(|job| format!("{}: ", short(job))).unwrap_or_default();
     let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
-    for event in super::throttle::select_events(&job, event) {
+    let events = match progress::is_shown() {
+        true => progress::select_events(&job, event),
+        false => super::throttle::select_events(&job, event),
+    };
+    for event in events {
         for line in lines_of(&event, warnings.entry(job.clone()).or_default()) {
             print(&format!("{job}{line}"));
         }

@@ -1,5 +1,6 @@
 //! `quorate party`: one party on one CSV file, and what was spent of its privacy budget.
 
+mod adapted;
 mod agree;
 mod auto_join;
 pub(super) mod budget;
@@ -13,6 +14,7 @@ pub(super) mod lines;
 mod members;
 pub(super) mod month;
 mod month_folder;
+mod progress;
 mod rows;
 mod screen;
 mod throttle;
@@ -32,6 +34,7 @@ use quorate_client::internal::{
     write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyError,
     PartyEvent, PaymentsPart,
@@ -329,12 +332,16 @@ struct Participation {
     /// Output file for the model, written when the job ends, for `quorate predict` and `quorate
     /// card`. A new model replaces it, unless it is unfinished or clearly worse on your rows. Such
     /// models, and other results such as evaluations, go to a separate file in the same folder.
+    /// With trees for two classes, FILE.adapted.json gets this party's adapted model, which is not for sharing.
     /// With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A
     /// vertical job writes only this party's weights or trees, which cannot score rows. In a
     /// payments job, only the network gets a model. An
     /// averaging job writes the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json|FILE.npy", output_file())]
     model: Option<PathBuf>,
+    /// Omission of the adapted model, for commands that adapt the joint one themselves.
+    #[arg(long, hide = true)]
+    joint_only: bool,
     /// Maximum number of payments that the network of a payments job scores. The default is all.
     #[arg(long, value_name = "N")]
     score_rows: Option<usize>,
@@ -646,6 +653,7 @@ async fn until_end(
     let outcome = end.outcome().into();
     let model_time = || args.model.as_ref().and_then(|file| file.metadata().ok()?.modified().ok());
     let time_before = model_time();
+    let mut new_model = None;
     match end {
         JobEnd::Rounds { finished, rows, uncounted } => {
             // A job that ended before its first sum has no model.
@@ -654,10 +662,10 @@ async fn until_end(
                     write_model(party, job, &finished, rows.as_deref(), file, args.own_source()?)
                         .await
                 }
-                None => Ok(()),
+                None => Ok(None),
             };
             // The others saw a party like all others. Its owner's scripts must not.
-            uncounted.map_or(written, |error| Err(error.into()))?;
+            new_model = uncounted.map_or(written, |error| Err(error.into()))?;
         }
         JobEnd::Payments(finished, ids) => {
             if let Some(network) = &finished.network {
@@ -703,6 +711,9 @@ async fn until_end(
     // Otherwise the file has kept its model, and the last line has said so.
     if let Some(file) = args.model.as_ref().filter(|_| !args.json && model_time() != time_before) {
         lines::print_text(&format!("the model is in {}", file.display()));
+    }
+    if let Some((file, joint)) = args.model.as_ref().zip(new_model).filter(|_| !args.joint_only) {
+        adapted::write_beside(party, file, joint, args).await;
     }
     Ok(outcome)
 }
@@ -759,7 +770,7 @@ async fn services(place: ServiceFlags<'_>, how: &StoreOptions) -> anyhow::Result
 }
 
 /// Writes down the model of a job of rounds, or its last mean. Sealed trees get the covers of
-/// `rows` beside them.
+/// `rows` beside them. Returns the model if it is finished and now in `file`.
 async fn write_model(
     party: &Party,
     job: Hex32,
@@ -767,13 +778,13 @@ async fn write_model(
     rows: Option<&RowBlocks>,
     file: &Path,
     source: DataSource,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<ModelDocument>> {
     let manifest = party.manifest(job.into()).await?;
     if manifest.workload.has_reals() {
         if let Some((mean, values)) = party.mean(job.into()).await? {
             keep_result(party, job, &finished.outcome, file, &mean_file(file, &mean, &values))?;
         }
-        return Ok(());
+        return Ok(None);
     }
     let model = party.model_document(job.into(), finished).await?;
     let content = Value::Object(model.document(None)?).to_string();
@@ -801,7 +812,8 @@ async fn write_model(
         );
         party.report(&PartyEvent::DataNote { detail });
     }
-    worse.map_or(Ok(()), |worse| Err(worse.into()))
+    let is_in_use = finished.outcome == Outcome::Done && place == file;
+    worse.map_or(Ok(is_in_use.then_some(model)), |worse| Err(worse.into()))
 }
 
 /// A mean as the file's name asks for it.

@@ -16,6 +16,7 @@ use quorate_client::internal::{
     Severity, TableFinding, WorseModel, check_month, check_month_table, inspect_table, read_table,
 };
 use quorate_client::learn::LearnError;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::party::{DataSource, Party, PartyError};
 use quorate_client::ports::compute;
@@ -61,8 +62,8 @@ pub(crate) struct MonthArgs {
     /// Confirmation that an export which caused exit status 3 is right.
     #[arg(long)]
     accept: bool,
-    /// Choice of the model in use on your newest rows: the old, the joint, an adapted one or your own. Without it, live.json
-    /// is the joint model. With it, the joint model is MONTH.joint.json.
+    /// Adaptation of the joint model to your rows, as by `quorate model adapt`. The old model stays if it is clearly better.
+    /// Without this flag, live.json is the joint model. With it, the joint model is MONTH.joint.json.
     #[arg(long)]
     adapt: bool,
     /// Permission for rows whose dates are not in the month.
@@ -138,6 +139,7 @@ impl MonthArgs {
         party.job_title = Some(self.title().to_owned());
         party.schema = Some(SCHEMA.into());
         party.model = Some(NEW.into());
+        party.joint_only = true;
         party.json |= self.json;
         party.table = self.table.clone().or(party.table);
         if matches.value_source("retry_timeout") == Some(ValueSource::DefaultValue) {
@@ -228,7 +230,7 @@ async fn run_month(
         }
         done => done?,
     }
-    let joint = ModelFile::read(NEW.as_ref()).ok();
+    let joint = ModelDocument::read(NEW.as_ref()).ok();
     let joint = joint.filter(|model| model.title == title && model.workload.trains_on_tables());
     let joint = joint.with_context(|| {
         format!(
@@ -273,7 +275,7 @@ async fn choose(
     args: &MonthArgs,
     source: DataSource,
     folder: &MonthFolder,
-    joint: ModelFile,
+    joint: ModelDocument,
 ) -> anyhow::Result<ChosenModel> {
     let (month, schema) = (args.month.clone(), SchemaDocument::read(Path::new(SCHEMA))?);
     let [earlier, in_use] = [folder.locate_earlier_joint(), folder.locate_replaced_model()]

@@ -101,7 +101,7 @@ impl LocalJob {
         for (bank, model) in banks.iter().zip(&models) {
             let mut flags = bank.reading.clone();
             flags.extend(bank.schema.iter().map(|file| join_flag("schema", file)));
-            flags.extend([join_flag("model", model), JSON_MESSAGES.into()]);
+            flags.extend([join_flag("model", model), "--joint-only".into(), JSON_MESSAGES.into()]);
             self.fleet.add_bank(&bank.name, &bank.data, self.followed.id(), &flags)?;
         }
         for process in &mut self.fleet.banks {

@@ -2,7 +2,6 @@
 
 mod banks;
 mod flags;
-mod gains;
 mod job;
 mod payments;
 mod remarks;
@@ -33,8 +32,6 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::banks::{Bank, tell_remarks};
 use self::flags::ForwardedFlags;
-pub(super) use self::gains::GainTable;
-use self::gains::{Gains, OtherModel};
 use self::job::LocalJob;
 use self::workspace::Workspace;
 use super::dossier::{Dossier, LocalRun, StatedClaims};
@@ -43,6 +40,7 @@ use super::job::training_flags::TrainingFlags;
 use super::output_file::{OutputArg as _, protect_input};
 use super::remarks::print_remark;
 use super::schema::ColumnFlags;
+use crate::gains::{GainTable, Gains, OtherModel};
 
 const NO_PROTECTION: &str =
     "all roles run on one machine, which protects nothing; real banks each run `quorate party`";
@@ -244,10 +242,17 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         for (bank, precision) in banks.iter_mut().zip(&summary.by_row) {
             bank["by_row_average_precision"] = json!(precision);
         }
+        let adapted = summary.gains.adapted.as_deref();
+        for (bank, gain) in banks.iter_mut().zip(adapted.iter().flat_map(|gains| &gains.banks)) {
+            bank["adapted_comparison"] = json!(gain);
+        }
         let (model, report) =
             (args.out.to_string_lossy(), report.as_deref().map(Path::to_string_lossy));
         let TrainingSummary { validation, is_trial, .. } = &summary;
         let mut result = json!({ "model": model, "report": report, "banks": banks, "all_banks": summary.gains.all, "validation": validation, "second_training": is_trial });
+        if let Some(adapted) = adapted {
+            result["all_banks_adapted"] = json!(adapted.all);
+        }
         if args.payments {
             result["accounts_matched"] = json!(summary.matches);
         }

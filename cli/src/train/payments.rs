@@ -14,10 +14,10 @@ use quorate_protocols::workload::Workload;
 use quorate_service::commands::messages::tell_plain;
 
 use super::banks::{Bank, list_banks, tell_remarks};
-use super::gains::Gains;
 use super::job::LocalJob;
 use super::workspace::Workspace;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary, warn, write};
+use crate::gains::Gains;
 use crate::job::create::TrainingSchemas;
 use crate::predict_payments::{find_bank, read_with};
 

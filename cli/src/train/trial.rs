@@ -13,8 +13,8 @@ use quorate_protocols::job::Manifest;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, name_table, tell_remarks};
-use super::gains::Gains;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary};
+use crate::gains::{Gains, describe_held_out};
 
 /// Rows of the rarer class below which even a model without noise is mostly chance.
 const FEW_CASES: usize = 50;
@@ -113,15 +113,9 @@ pub(super) async fn run(
     let (trees, depth) = (args.training.rounds, args.training.depth);
     let measure = move || {
         if !trial.is_needed() {
-            let choice = if Trial::validates_by_date(&trial.job) {
-                "with the newest dates"
-            } else {
-                "drawn at random"
-            };
-            let (gains, choices) = (
-                Gains::judge(trial.compare_trained(&state)?),
-                vec![choice.to_owned(); trial.banks.len()],
-            );
+            let gains = Gains::judge_adapted(trial.compare_trained(&state)?);
+            let choices =
+                vec![describe_held_out(&trial.job.workload).to_owned(); trial.banks.len()];
             return Ok(TrainingSummary {
                 gains,
                 validation,
@@ -131,7 +125,7 @@ pub(super) async fn run(
         }
         tell_plain("training again without the validation rows, and each bank alone");
         let (scores, validation) = trial.compare()?;
-        let gains = Gains::judge(scores);
+        let gains = Gains::judge_adapted(scores);
         if trial.is_sampled() {
             tell(
                 MessageLevel::Note,

@@ -12,10 +12,10 @@ use quorate_client::vertical::rows::warn_of_repeats;
 use quorate_service::commands::messages::{MessageLevel, tell};
 
 use super::banks::{Bank, copy_rows, list_banks, list_holders, name_table, tell_remarks};
-use super::gains::Gains;
 use super::job::LocalJob;
 use super::workspace::Workspace;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary, warn, write};
+use crate::gains::Gains;
 use crate::job::create::TrainingSchemas;
 use crate::predict_joined::read_party_table;
 use crate::schema::{self, InferredSchema};

@@ -386,6 +386,7 @@ impl Party {
         let history = records.iter().map(opened).collect::<Result<_, Rejection>>()?;
         let file = ModelFile::new(&manifest, ModelState::clone(&finished.model), history);
         let mut model = ModelDocument::new(file, &manifest);
+        model.provenance.class_rows = self.read_class_rows(&manifest).await;
         // The model is whole without these figures, which the aggregator computes.
         if let Ok(status) = self.status(job).await {
             let id = Hex32::from(job).to_string();

@@ -195,6 +195,15 @@ impl Party {
         let mean = mean.means(machine.manifest(), &mut values).await?;
         Ok(Some((mean, values)))
     }
+
+    /// Returns the rows of both classes that a job's first round has opened. Earlier versions did not keep that sum.
+    pub(super) async fn read_class_rows(&self, manifest: &Manifest) -> Option<[u64; 2]> {
+        manifest.opens_class_rows().then_some(())?;
+        let StoredRound { record, sum } = StoredRound::load(&self.inner, manifest, 0).await.ok()?;
+        let shared = std::sync::Arc::new(manifest.clone());
+        let first = crate::vectors::read_sum(&shared, 0, record.members.len(), &sum).await.ok()?;
+        manifest.read_class_rows(&first)
+    }
 }
 
 /// The result of a round, as this party's store has it.

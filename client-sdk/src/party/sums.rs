@@ -363,6 +363,10 @@ impl AcceptedResults {
             // The sums of vectors are the party's results; those of a model live on in it.
             batch = match purpose {
                 Some(Purpose::Sum) => batch.put_record(BULK, &key, sum.bulk().to_record()),
+                // The model file gets the rows of each class.
+                _ if round == 0 && manifest.opens_class_rows() => {
+                    batch.put_record(BULK, &key, sum.bulk().to_record())
+                }
                 // The last means are read from their sum.
                 _ if workload.has_reals() => {
                     let batch = batch.put_record(BULK, &key, sum.bulk().to_record());

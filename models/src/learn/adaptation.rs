@@ -32,10 +32,8 @@ pub enum Candidate {
     Stacked,
     /// The model that is in use.
     Old,
-}
-
-impl Candidate {
-    pub(crate) const ALL: [Self; 4] = [Self::Joint, Self::Own, Self::Average, Self::Stacked];
+    /// The mix of the joint model, trees on top and the party's own trees, by a fixed rule.
+    Mixed,
 }
 
 impl fmt::Display for Candidate {
@@ -46,6 +44,7 @@ impl fmt::Display for Candidate {
             Self::Average => "the average of both",
             Self::Stacked => "your trees on top of the joint model",
             Self::Old => "the model in use",
+            Self::Mixed => "the joint model mixed with your trees",
         })
     }
 }

@@ -44,6 +44,10 @@ pub struct Provenance {
     /// Whether the parties proved the job's bound. `None` if the job relies on no bound, and in files of earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound_proved: Option<bool>,
+    /// The rows of both classes at all parties together, with noise, if sealed trees have opened them.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub class_rows: Option<[u64; 2]>,
     /// The joint model, if one party has adapted it to its own table.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -183,25 +183,45 @@ pub(crate) fn train_alone_until(
     data: &Dataset,
     mut is_done: impl FnMut(&ModelState) -> Result<bool, LearnError>,
 ) -> Result<ModelState, LearnError> {
-    let mut state = ModelState::initial(workload, code, &Hash([0; 32]));
-    let mut learner = None;
-    for round in 0..workload.rounds() {
-        let turn = RoundInput { model: Model { code, state: &state }, data, party: "", round };
-        let (rows, body) = contribute(&mut learner, workload, &turn)?;
-        if learner.as_ref().is_some_and(|learner| learner.has_failed()) {
+    let mut training = LoneTraining::new(workload, code, data);
+    while training.advance()? && !is_done(&training.state)? {}
+    Ok(training.state)
+}
+
+/// The training of one party on its own, a round at a time.
+pub(crate) struct LoneTraining<'a> {
+    workload: &'a Workload,
+    code: &'a FixedPoint,
+    data: &'a Dataset,
+    learner: Option<Box<dyn Learner>>,
+    round: u32,
+    pub(crate) state: ModelState,
+}
+
+impl<'a> LoneTraining<'a> {
+    pub(crate) fn new(workload: &'a Workload, code: &'a FixedPoint, data: &'a Dataset) -> Self {
+        let state = ModelState::initial(workload, code, &Hash([0; 32]));
+        Self { workload, code, data, learner: None, round: 0, state }
+    }
+
+    /// Runs the next round. Returns `false` if the training has ended instead.
+    pub(crate) fn advance(&mut self) -> Result<bool, LearnError> {
+        let Self { workload, code, data, round, .. } = *self;
+        if round == workload.rounds() {
+            return Ok(false);
+        }
+        let turn = RoundInput { model: Model { code, state: &self.state }, data, party: "", round };
+        let (rows, body) = contribute(&mut self.learner, workload, &turn)?;
+        if self.learner.as_ref().is_some_and(|learner| learner.has_failed()) {
             return Err(LearnError::Diverged(0));
         }
-        let next = state.advance(workload, round, &OpenedSum { rows, body })?;
+        let next = self.state.advance(workload, round, &OpenedSum { rows, body })?;
         // A model that comes back ends a job.
-        if next == state {
-            break;
-        }
-        state = next;
-        if is_done(&state)? {
-            break;
-        }
+        let has_changed = next != self.state;
+        self.round = if has_changed { round + 1 } else { workload.rounds() };
+        self.state = next;
+        Ok(has_changed)
     }
-    Ok(state)
 }
 
 /// What parties keep between rounds, by name.

@@ -27,6 +27,7 @@ mod glibc;
 mod invented_rows;
 mod invitations;
 mod job_keys;
+mod last_step;
 mod login;
 mod messages;
 mod month_checks;

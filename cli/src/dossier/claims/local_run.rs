@@ -3,7 +3,7 @@
 use quorate_client::api::Evaluation;
 
 use super::{ClaimSection, ClaimSupport, Dossier, ITSELF, quality};
-use crate::train::GainTable;
+use crate::gains::GainTable;
 
 /// The claims whose value is a hash.
 const HASHES: [&str; 3] = ["Model", "Scoring hash", "Job"];

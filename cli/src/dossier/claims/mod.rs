@@ -45,7 +45,7 @@ pub(crate) struct Dossier {
     pub(super) plots: Option<ModelPlots>,
     /// The table with which the page of `quorate train` opens. Its claims then fold away.
     #[serde(skip)]
-    pub(super) gains: Option<crate::train::GainTable>,
+    pub(super) gains: Option<crate::gains::GainTable>,
 }
 
 /// Claims about one subject.

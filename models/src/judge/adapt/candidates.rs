@@ -41,40 +41,45 @@ pub(super) fn finish_settings(own: &BoostSpec, shared: &BoostSpec) -> BoostSpec 
 
 /// A candidate that has been trained and measured.
 pub(super) struct Measured {
+    pub(super) candidate: Candidate,
     pub(super) ensemble: Ensemble,
     /// The trees of each output that the party has trained.
     pub(super) own_trees: u32,
     pub(super) figures: CandidateFigures,
     /// The loss of each validation row.
     pub(super) losses: Vec<f64>,
+    pub(super) scores: Vec<Vec<f64>>,
 }
 
+/// Trains the candidates of a contest.
 pub(super) struct Trainer<'a> {
     pub(super) spec: &'a BoostSpec,
+    /// The joint model, or with two classes the result of the last step.
     pub(super) joint: Ensemble,
 }
 
 impl Trainer<'_> {
-    /// Returns the candidates in the order of [`Candidate::ALL`].
+    /// Returns the own trees, the average and the trees on top.
     pub(super) fn compare(
         &self,
         training: &Dataset,
         validation: &Dataset,
         tell: &mut dyn FnMut(AdaptEvent),
-    ) -> Result<[Measured; 4], LearnError> {
+    ) -> Result<[Measured; 3], LearnError> {
         tell(AdaptEvent::Step("training your own trees"));
-        let own = self.grow(&self.spec.clone().into(), 0, training, validation)?;
-        let average =
-            self.measure(self.joint.average(self.spec, &own.ensemble), own.own_trees, validation)?;
+        let own = self.grow(Candidate::Own, &self.spec.clone().into(), 0, training, validation)?;
+        let average = self.joint.mix(self.spec, &own.ensemble, 0.5);
+        let average = measure(self.spec, Candidate::Average, average, own.own_trees, validation)?;
         tell(AdaptEvent::Step("training your own trees on top of the joint model"));
         let joint = self.joint.align(self.spec, &own.ensemble);
         let stacked = self.grow(
+            Candidate::Stacked,
             &joint.to_continuation(self.spec),
             joint.count_trees(self.spec),
             training,
             validation,
         )?;
-        Ok([self.measure(joint, 0, validation)?, own, average, stacked])
+        Ok([own, average, stacked])
     }
 
     /// Trains a candidate with so many own trees on other rows.
@@ -93,9 +98,11 @@ impl Trainer<'_> {
         let trees = if kept == Candidate::Stacked { 1 } else { own_trees };
         let own = train(BoostSpec { trees, ..spec.clone() }.into())?;
         match kept {
-            Candidate::Joint | Candidate::Old => Ok(self.joint.align(&spec, &own)),
+            Candidate::Joint | Candidate::Old | Candidate::Mixed => {
+                Ok(self.joint.align(&spec, &own))
+            }
             Candidate::Own => Ok(own),
-            Candidate::Average => Ok(self.joint.average(&spec, &own)),
+            Candidate::Average => Ok(self.joint.mix(&spec, &own, 0.5)),
             Candidate::Stacked => train(self.joint.align(&spec, &own).to_continuation(&spec)),
         }
     }
@@ -103,6 +110,7 @@ impl Trainer<'_> {
     /// Runs a training that begins with so many `inherited` trees, for as long as the validation loss falls.
     fn grow(
         &self,
+        candidate: Candidate,
         workload: &Workload,
         inherited: u32,
         rows: &Dataset,
@@ -115,7 +123,8 @@ impl Trainer<'_> {
             if boost.chosen(spec).len() < (inherited + count) as usize * spec.outputs() {
                 return Ok(false);
             }
-            let found = self.measure(Ensemble::new(spec, boost), *count, validation)?;
+            let found =
+                measure(self.spec, candidate, Ensemble::new(spec, boost), *count, validation)?;
             if best.as_ref().is_some_and(|best| best.figures.loss() <= found.figures.loss()) {
                 return Ok(true);
             }
@@ -124,25 +133,29 @@ impl Trainer<'_> {
         })?;
         best.ok_or(LearnError::State)
     }
-
-    fn measure(
-        &self,
-        ensemble: Ensemble,
-        own_trees: u32,
-        rows: &Dataset,
-    ) -> Result<Measured, LearnError> {
-        let (workload, state) = ensemble.to_model(self.spec);
-        let scores = leanings(&workload, &DEFAULT_CODE, &state, rows)?;
-        Ok(Measured {
-            ensemble,
-            own_trees,
-            figures: CandidateFigures::measure(&workload, &scores, rows)?,
-            losses: list_losses(&workload, &scores, rows)?,
-        })
-    }
 }
 
-fn find_spec(workload: &Workload) -> Result<&BoostSpec, LearnError> {
+/// Scores the validation `rows` with a candidate.
+pub(super) fn measure(
+    spec: &BoostSpec,
+    candidate: Candidate,
+    ensemble: Ensemble,
+    own_trees: u32,
+    rows: &Dataset,
+) -> Result<Measured, LearnError> {
+    let (workload, state) = ensemble.to_model(spec);
+    let scores = leanings(&workload, &DEFAULT_CODE, &state, rows)?;
+    Ok(Measured {
+        candidate,
+        ensemble,
+        own_trees,
+        figures: CandidateFigures::measure(&workload, &scores, rows)?,
+        losses: list_losses(&workload, &scores, rows)?,
+        scores,
+    })
+}
+
+pub(super) fn find_spec(workload: &Workload) -> Result<&BoostSpec, LearnError> {
     match workload.whole() {
         Workload::Boost(spec) => Ok(spec),
         _ => Err(LearnError::State),

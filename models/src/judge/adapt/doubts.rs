@@ -30,13 +30,14 @@ pub(super) fn check_new_rows(training: &Dataset, validation: &Dataset) -> Result
 
 /// Returns a warning if the party's own columns make its trees nearly faultless.
 pub(super) fn doubt_own_columns(model: &ModelFile, report: &AdaptReport) -> Option<String> {
-    let errors = |name: Candidate| match report.candidates[name as usize].figures {
+    let errors = |figures: CandidateFigures| match figures {
         CandidateFigures::Classes(quality) => {
             [1.0 - quality.auc, 1.0 - quality.average_precision.unwrap_or(0.0)]
         }
         CandidateFigures::Number { rmse } => [rmse * rmse, 1.0],
     };
-    let [own, joint] = [Candidate::Own, Candidate::Joint].map(errors);
+    let own = errors(report.find_figures(Candidate::Own)?);
+    let joint = errors(report.find_figures(Candidate::Joint)?);
     if 50.0 * own[0] >= joint[0] && 10.0 * own[1] >= joint[1] {
         return None;
     }

@@ -1,11 +1,19 @@
 //! Adapts a joint model of boosted trees to one party's table, with all its columns. Nothing is sent.
 //!
-//! Log loss decides between the candidates, or RMSE for a numeric target. A table without dates and customers is judged on the
-//! rows that the joint training held out. Every further column becomes an input, as the party's schema declares it or as
-//! inference reads it.
+//! With two classes, the [last step](last_step) gives the model. A contest decides only where that rule is not measured: with
+//! the party's own columns, where it starts from the rule's model, with more classes, and for a number. The lowest log loss or
+//! RMSE wins it.
+//!
+//! A table without dates and customers is measured on the rows that the joint training held out. Every further column becomes an
+//! input, as the party's schema declares it or as inference reads it.
 
+mod bank_model;
+pub(crate) mod bank_rows;
 mod candidates;
 mod doubts;
+pub(crate) mod last_step;
+#[cfg(test)]
+mod last_step_tests;
 mod monthly;
 #[cfg(test)]
 mod monthly_tests;
@@ -21,10 +29,14 @@ use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, ColumnPart, DEFAULT_CODE, Schema, Workload,
 };
 
-use self::candidates::{Measured, Trainer};
+pub use self::bank_model::BankModel;
+use self::bank_rows::BankRows;
+use self::candidates::{Measured, Trainer, measure};
+use self::last_step::{LastStep, MixedTrees, TreeCounts};
 pub use self::monthly::{ChosenModel, MonthlyModels};
 pub use self::report::AdaptReport;
-use self::report::Seen;
+use self::report::{Reason, Seen};
+use super::choice::gain::{PairedScores, Verdict};
 use super::choice::later_rows::{OwnSplit, RowKeys};
 use super::choice::trial::evaluate;
 use crate::error::LearnError;
@@ -48,6 +60,9 @@ const LEAST_ROWS: usize = 10;
 
 const SEEN_ROWS: &str = "if the joint model was trained on this table, it has seen validation rows, and the figures favour \
     it; for a fair comparison, give later rows for the validation";
+
+/// Why the last step leaves a joint model as it is.
+const NO_FOLDS: &str = "your own trees need three rows of each class, from different customers";
 
 /// The tables of an adaptation, and how to read them.
 pub struct AdaptInput {
@@ -95,12 +110,13 @@ impl ModelFile {
     }
 }
 
-/// Returns the best of the candidates as a model, and the figures of all.
+/// Returns the adapted model, and the figures of all candidates.
 ///
 /// # Errors
-/// [`LearnError::Data`] if the model has no boosted trees, or a table does not fit it or has too few rows.
+/// [`LearnError::Data`] if the model has no boosted trees, or a table does not fit it. Without two classes, also if the
+/// table has too few rows.
 pub fn adapt(
-    joint: &ModelFile,
+    joint: &ModelDocument,
     input: &AdaptInput,
     tell: &mut dyn FnMut(AdaptEvent),
 ) -> Result<(ModelDocument, AdaptReport), LearnError> {
@@ -114,39 +130,47 @@ pub fn adapt(
     };
     let table = read(&input.table, &mut warn)?;
     let own = infer_own_columns(&table, &shared.schema, input, &mut warn)?;
-    let adapter = Adapter::new(joint, &table, own, &mut warn)?;
     let keys = RowKeys::read(&table, None);
+    let adapter = Adapter::new(joint, &table, &keys, own, &mut warn)?;
     drop(table);
     let contest = match &input.validation {
         Some(origin) => {
             let later = fit_rows(&read(origin, &mut warn)?, &adapter.spec, &mut warn)?;
-            let (training, validation) =
-                (adapter.all.counted().into_owned(), later.counted().into_owned());
-            doubts::check_new_rows(&training, &validation)?;
-            let unseen = Some(validation.clone());
+            let validation = later.counted().into_owned();
+            doubts::check_new_rows(&adapter.all.counted(), &validation)?;
             Contest {
-                training,
+                training: (0..adapter.all.rows)
+                    .filter(|row| adapter.all.is_counted(*row))
+                    .collect(),
+                unseen: Some(validation.clone()).filter(|rows| has_enough(rows, &adapter.spec)),
                 validation,
                 choice: "given separately".to_owned(),
                 seen: Seen::AssumedNot,
-                unseen,
             }
         }
         None => adapter.split_rows(&keys)?,
     };
-    if contest.seen == Seen::Perhaps {
-        warn(SEEN_ROWS.to_owned());
+    let compared = adapter.compare(joint, &contest, tell)?;
+    if contest.seen == Seen::Perhaps && compared.report.reason == Reason::LowestLoss {
+        tell(AdaptEvent::Warning(SEEN_ROWS.to_owned()));
     }
-    let (found, report) = adapter.compare(joint, &contest, tell)?;
-    let mut model = adapter.finish(&found, report.kept, contest.seen != Seen::AssumedNot, tell)?;
-    if let Some(rows) = contest
-        .unseen
-        .filter(|_| shared.schema.classes.len() == 2 && shared.schema.find_weight().is_none())
+    let kept = compared.report.kept;
+    let measured = compared.found.iter().find(|measured| measured.candidate == kept);
+    let ensemble = match measured.filter(|_| contest.seen == Seen::AssumedNot) {
+        // It has trained on all rows.
+        Some(measured) => measured.ensemble.clone(),
+        None => adapter.retrain(&compared, kept, tell)?,
+    };
+    let mut model = adapter.describe(&ensemble, kept)?;
+    if let Some((rows, measured)) = contest.unseen.zip(measured)
+        && shared.schema.classes.len() == 2
+        && shared.schema.find_weight().is_none()
     {
-        let (workload, state) = found[report.kept as usize].ensemble.to_model(&adapter.spec);
+        let (workload, state) = measured.ensemble.to_model(&adapter.spec);
         let scores = leanings(&workload, &DEFAULT_CODE, &state, &rows)?;
         model.file.held_out = vec![evaluate(&workload, &scores, &rows)?];
     }
+    let report = compared.report;
     doubts::doubt_own_columns(&model, &report)
         .into_iter()
         .for_each(|text| tell(AdaptEvent::Warning(text)));
@@ -163,7 +187,8 @@ fn find_trees(joint: &ModelFile) -> Result<&BoostSpec, LearnError> {
 
 /// The rows on which the candidates train, and those that judge them.
 struct Contest {
-    training: Dataset,
+    /// Places in the party's table, in ascending order.
+    training: Vec<usize>,
     validation: Dataset,
     /// How the validation rows were chosen, in words that follow "rows".
     choice: String,
@@ -174,26 +199,43 @@ struct Contest {
 
 impl Contest {
     fn new(rows: &Dataset, split: &OwnSplit, seen: Seen) -> Self {
-        let (training, validation) = (rows.select(&split.training), rows.select(&split.validation));
-        Self { training, validation, choice: split.choice.clone(), seen, unseen: None }
+        Self {
+            training: split.training.clone(),
+            validation: rows.select(&split.validation),
+            choice: split.choice.clone(),
+            seen,
+            unseen: None,
+        }
     }
+}
+
+/// The candidates of an adaptation, and the choice among them.
+struct Compared {
+    /// Empty if the rows are too few to measure any.
+    found: Vec<Measured>,
+    /// The numbers of trees in the last step, if there is one.
+    counts: Option<TreeCounts>,
+    report: AdaptReport,
 }
 
 /// A joint model, and a party's rows with its own columns.
 struct Adapter<'a> {
-    joint: &'a ModelFile,
+    joint: &'a ModelDocument,
     shared: &'a BoostSpec,
     /// The settings of the party's own trees.
     spec: BoostSpec,
     own_columns: Vec<String>,
     /// All rows of the table, also those without a label.
     all: Dataset,
+    /// The rows of the last step, if there are two classes.
+    bank_rows: Option<BankRows>,
 }
 
 impl<'a> Adapter<'a> {
     fn new(
-        joint: &'a ModelFile,
+        joint: &'a ModelDocument,
         table: &Table,
+        keys: &RowKeys,
         own: Vec<Column>,
         warn: &mut impl FnMut(String),
     ) -> Result<Self, LearnError> {
@@ -204,7 +246,10 @@ impl<'a> Adapter<'a> {
             ..shared.schema.clone()
         };
         let spec = candidates::choose_settings(shared, schema, table.rows());
-        Ok(Self { joint, shared, all: fit_rows(table, &spec, warn)?, spec, own_columns })
+        let all = fit_rows(table, &spec, warn)?;
+        let has_two_classes = shared.schema.classes.len() == 2;
+        let bank_rows = has_two_classes.then(|| BankRows::new(&keep_shared(&all, shared), keys));
+        Ok(Self { joint, shared, spec, own_columns, all, bank_rows })
     }
 
     fn has_enough(&self, split: &OwnSplit) -> bool {
@@ -216,9 +261,7 @@ impl<'a> Adapter<'a> {
     /// Chooses the validation rows by date or customer. Failing that, it prefers those of the joint training.
     fn split_rows(&self, keys: &RowKeys) -> Result<Contest, LearnError> {
         let Self { shared, all, spec, .. } = self;
-        let parts = || shared.schema.columns.iter().flat_map(|column| column.kind.parts());
-        let numbers = parts().filter(|part| matches!(part, ColumnPart::Number { .. })).count();
-        let is_out = list_held_out(shared, &all.first_columns(numbers, parts().count() - numbers))?;
+        let is_out = list_held_out(shared, &keep_shared(all, shared))?;
         let choice =
             if shared.validates_by_date() { "with the newest dates" } else { "drawn at random" };
         let held_out =
@@ -242,47 +285,114 @@ impl<'a> Adapter<'a> {
         joint: &ModelFile,
         contest: &Contest,
         tell: &mut dyn FnMut(AdaptEvent),
-    ) -> Result<([Measured; 4], AdaptReport), LearnError> {
-        for (rows, purpose) in
-            [(&contest.training, "training"), (&contest.validation, "validation")]
-        {
-            if !has_enough(rows, &self.spec) {
-                let cases = count_cases(rows, &self.spec)
-                    .map_or(String::new(), |cases| format!(" with {cases} cases"));
+    ) -> Result<Compared, LearnError> {
+        let Self { spec, own_columns, .. } = self;
+        let training = self.all.select(&contest.training);
+        let validation = &contest.validation;
+        let shortage = [(&training, "training"), (validation, "validation")]
+            .into_iter()
+            .find(|(rows, _)| !has_enough(rows, spec));
+        let trees = self.cover(joint)?;
+        let measure =
+            |candidate, ensemble, count| measure(spec, candidate, ensemble, count, validation);
+        let conclude = |found: Vec<Measured>, counts| Compared {
+            report: AdaptReport::new(own_columns.clone(), contest, spec, &found),
+            found,
+            counts,
+        };
+        let Some(bank_rows) = &self.bank_rows else {
+            if let Some((rows, purpose)) = shortage {
                 return Err(LearnError::Data(format!(
-                    "the {} {purpose} rows{cases} are too few, because each class needs {LEAST_ROWS}; give more labelled rows, or \
+                    "the {} {purpose} rows are too few, because the comparison needs {LEAST_ROWS}; give more labelled rows, or \
                      use the joint model as it is",
                     rows.rows
                 )));
             }
+            let mut found = vec![measure(Candidate::Joint, trees.clone(), 0)?];
+            found.extend(Trainer { spec, joint: trees }.compare(&training, validation, tell)?);
+            return Ok(conclude(found, None));
+        };
+
+        tell(AdaptEvent::Step("choosing the number of your own trees"));
+        let step = self.plan_last_step(self.joint, bank_rows)?;
+        let counts = step.choose_counts(bank_rows)?;
+        let mut found = Vec::new();
+        if let Some(counts) = counts.filter(|_| shortage.is_none()) {
+            let rows = bank_rows.keep(|row| contest.training.binary_search(&row).is_ok());
+            let stand_in = self.plan_last_step(joint, bank_rows)?;
+            let MixedTrees { own, stacked, mixed } = stand_in.train(&rows, counts)?;
+            found.push(measure(Candidate::Joint, trees.clone(), 0)?);
+            if own_columns.is_empty() {
+                let average = trees.mix(spec, &own, 0.5);
+                found.push(measure(Candidate::Own, own, counts.own)?);
+                found.push(measure(Candidate::Average, average, counts.own)?);
+                found.push(measure(Candidate::Stacked, stacked, counts.top)?);
+            } else {
+                let trainer = Trainer { spec, joint: mixed.clone() };
+                found.extend(trainer.compare(&training, validation, tell)?);
+            }
+            found.push(measure(Candidate::Mixed, mixed, counts.own + counts.top)?);
         }
-        let found =
-            self.make_trainer(joint)?.compare(&contest.training, &contest.validation, tell)?;
-        let report = AdaptReport::new(self.own_columns.clone(), contest, &self.spec, &found);
-        Ok((found, report))
+        let has_contest = !own_columns.is_empty() && !found.is_empty();
+        if !own_columns.is_empty() && !has_contest {
+            tell(AdaptEvent::Warning(format!(
+                "your own columns are not used, because the training and the validation rows each need {LEAST_ROWS} of each \
+                 class to judge them; give more labelled rows"
+            )));
+        }
+        let mut compared = conclude(found, counts);
+        let report = &mut compared.report;
+        report.own_weight = counts.map(|_| step.weight);
+        if !has_contest {
+            report.kept = counts.map_or(Candidate::Joint, |_| Candidate::Mixed);
+            report.reason = counts.map_or(Reason::NoFolds, |_| Reason::Rule);
+            report.against_own = judge_mixed(&compared.found, validation, spec);
+        }
+        Ok(compared)
     }
 
-    fn make_trainer(&self, joint: &ModelFile) -> Result<Trainer<'_>, LearnError> {
-        let trees = Ensemble::new(find_trees(joint)?, trees(&joint.state)?);
-        Ok(Trainer { spec: &self.spec, joint: trees.cover(&self.spec, &self.all.counted())? })
+    /// Returns the trees of a joint model, weighed by the party's rows.
+    fn cover(&self, joint: &ModelFile) -> Result<Ensemble, LearnError> {
+        Ensemble::new(find_trees(joint)?, trees(&joint.state)?)
+            .cover(&self.spec, &self.all.counted())
     }
 
-    /// Returns a candidate as a model: as it was measured, or trained again on all rows.
-    fn finish(
+    fn plan_last_step(&self, joint: &ModelFile, rows: &BankRows) -> Result<LastStep, LearnError> {
+        let ensemble = Ensemble::new(find_trees(joint)?, trees(&joint.state)?);
+        LastStep::new(self.shared, ensemble, self.joint.provenance.class_rows, rows)
+    }
+
+    /// Trains a candidate on all rows, with the numbers of trees that were `compared`.
+    fn retrain(
         &self,
-        found: &[Measured; 4],
+        compared: &Compared,
         kept: Candidate,
-        trains_again: bool,
         tell: &mut dyn FnMut(AdaptEvent),
-    ) -> Result<ModelDocument, LearnError> {
-        let (joint, best) = (self.joint, &found[kept as usize]);
-        let (workload, state) = if trains_again && kept != Candidate::Joint {
-            tell(AdaptEvent::Step("training the best one again on all rows"));
-            self.make_trainer(joint)?.retrain(kept, best.own_trees, &self.all.counted())?
-        } else {
-            best.ensemble.clone()
+    ) -> Result<Ensemble, LearnError> {
+        if kept == Candidate::Joint {
+            return self.cover(self.joint);
         }
-        .to_model(&candidates::finish_settings(&self.spec, self.shared));
+        tell(AdaptEvent::Step("training on all rows"));
+        let start = match self.bank_rows.as_ref().zip(compared.counts) {
+            Some((rows, counts)) => {
+                self.plan_last_step(self.joint, rows)?.train(rows, counts)?.mixed
+            }
+            None => self.cover(self.joint)?,
+        };
+        match compared.found.iter().find(|measured| measured.candidate == kept) {
+            Some(best) if kept != Candidate::Mixed => {
+                let trainer = Trainer { spec: &self.spec, joint: start };
+                trainer.retrain(kept, best.own_trees, &self.all.counted())
+            }
+            _ => Ok(start),
+        }
+    }
+
+    /// Returns the trees of a candidate as a model.
+    fn describe(&self, ensemble: &Ensemble, kept: Candidate) -> Result<ModelDocument, LearnError> {
+        let joint = self.joint;
+        let (workload, state) =
+            ensemble.to_model(&candidates::finish_settings(&self.spec, self.shared));
         workload.check()?;
         let file = ModelFile {
             format: FORMAT,
@@ -299,6 +409,22 @@ impl<'a> Adapter<'a> {
         let adapted = Some(Adaptation { job: joint.job, model: joint.hash().into(), kept });
         Ok(ModelDocument { file, provenance: Provenance { adapted, ..Provenance::default() } })
     }
+}
+
+/// Returns how the mixed model compares with the own trees on the validation `rows`.
+fn judge_mixed(found: &[Measured], rows: &Dataset, spec: &BoostSpec) -> Option<Verdict> {
+    let find = |candidate| found.iter().find(|measured| measured.candidate == candidate);
+    let scores = [find(Candidate::Own)?.scores.clone(), find(Candidate::Mixed)?.scores.clone()];
+    let truths = rows.labels.iter().copied().map(f64::from).collect();
+    let weights = spec.schema.find_weight().map(|_| rows.list_weights(&spec.schema).collect());
+    Some(PairedScores::new(2, truths, weights, scores).judge()?.verdict)
+}
+
+/// Returns rows with only the columns of the `shared` trees, which come first.
+fn keep_shared(rows: &Dataset, shared: &BoostSpec) -> Dataset {
+    let parts = || shared.schema.columns.iter().flat_map(|column| column.kind.parts());
+    let numbers = parts().filter(|part| matches!(part, ColumnPart::Number { .. })).count();
+    rows.first_columns(numbers, parts().count() - numbers)
 }
 
 /// Returns the inputs that a party's schema file declares, and that its table has but the joint model lacks.

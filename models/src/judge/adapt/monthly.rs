@@ -1,8 +1,8 @@
-//! Chooses a bank's model for a month among the old, the joint, the adapted and its own.
+//! Adapts a month's joint model to a bank, unless the model in use is clearly better.
 //!
 //! The new joint model has seen the whole export, so no row can judge it. Last month's joint model
-//! therefore stands in for it, and the month's own rows judge each way of building a model. The chosen
-//! way is then repeated with the new joint model and all rows.
+//! therefore stands in for it, and the month's own rows measure each way of building a model. The way
+//! that is kept is then repeated with the new joint model and all rows.
 //!
 //! The candidates train on the window's earlier months. In an export of one month, the newest 30 % of the rows judge them.
 //!
@@ -11,9 +11,10 @@
 
 use super::super::choice::later_rows::{OwnSplit, RowKeys};
 use super::super::choice::regression::find_regression;
-use super::candidates::Measured;
 use super::report::{AdaptReport, CandidateFigures, Seen};
-use super::{AdaptEvent, Adapter, Contest, VALIDATION_PERMILLE, find_trees, list_declared_columns};
+use super::{
+    AdaptEvent, Adapter, Compared, Contest, VALIDATION_PERMILLE, find_trees, list_declared_columns,
+};
 use crate::error::LearnError;
 use crate::learn::adaptation::Candidate;
 use crate::learn::model_document::ModelDocument;
@@ -30,7 +31,7 @@ pub struct MonthlyModels<'a> {
     pub table: &'a Table,
     /// The owner's schema file. Only its columns become inputs, because another column may give the label away.
     pub schema: &'a SchemaDocument,
-    pub joint: &'a ModelFile,
+    pub joint: &'a ModelDocument,
     /// The joint model of an earlier month.
     pub earlier: Option<&'a ModelFile>,
     pub in_use: Option<&'a ModelFile>,
@@ -44,10 +45,9 @@ pub enum ChosenModel {
 }
 
 /// The candidates of a month, and the rows that have judged them.
-pub(super) struct Compared<'a> {
+pub(super) struct ComparedMonth<'a> {
     pub(super) adapter: Adapter<'a>,
-    pub(super) found: [Measured; 4],
-    report: AdaptReport,
+    pub(super) compared: Compared,
     validation: Vec<usize>,
 }
 
@@ -55,7 +55,7 @@ impl MonthlyModels<'_> {
     /// Returns the model to use, and the figures of all candidates.
     ///
     /// # Errors
-    /// [`LearnError::Data`] if the joint model has no boosted trees, or the export has too few cases.
+    /// [`LearnError::Data`] if the joint model has no boosted trees. Without two classes, also if the export has too few rows.
     pub fn choose(
         &self,
         tell: &mut dyn FnMut(AdaptEvent),
@@ -66,17 +66,19 @@ impl MonthlyModels<'_> {
     pub(super) fn compare(
         &self,
         tell: &mut dyn FnMut(AdaptEvent),
-    ) -> Result<Compared<'_>, LearnError> {
+    ) -> Result<ComparedMonth<'_>, LearnError> {
         let (table, joint, month) = (self.table, self.joint, Month::parse(self.month));
         let schema = &find_trees(joint)?.schema;
+        let keys = RowKeys::read(table, month);
         // The party has already reported what the table loses.
         let adapter = Adapter::new(
             joint,
             table,
+            &keys,
             list_declared_columns(table, schema, self.schema),
             &mut drop,
         )?;
-        let (keys, all) = (RowKeys::read(table, month), &adapter.all);
+        let all = &adapter.all;
         let first = month.and_then(Month::find_first_day);
         let whole_month = first.and_then(|day| keys.split_at(all, schema, day.into()));
         // A few stray rows are no window.
@@ -89,24 +91,26 @@ impl MonthlyModels<'_> {
         let fits = |earlier: &&ModelFile| {
             is_new && find_trees(earlier).is_ok_and(|own| own.schema == *schema)
         };
-        let (stand_in, seen) =
-            self.earlier.filter(fits).map_or((joint, Seen::Perhaps), |own| (own, Seen::StandInNot));
-        let (found, mut report) =
-            adapter.compare(stand_in, &Contest::new(all, &split, seen), tell)?;
-        report.prefer_average(&found);
-        Ok(Compared { adapter, found, report, validation: split.validation })
+        let (stand_in, seen) = self
+            .earlier
+            .filter(fits)
+            .map_or((&joint.file, Seen::Perhaps), |own| (own, Seen::StandInNot));
+        let mut compared = adapter.compare(stand_in, &Contest::new(all, &split, seen), tell)?;
+        compared.report.prefer_average(&compared.found);
+        Ok(ComparedMonth { adapter, compared, validation: split.validation })
     }
 
     pub(super) fn decide(
         &self,
-        compared: &Compared<'_>,
+        month: &ComparedMonth<'_>,
         tell: &mut dyn FnMut(AdaptEvent),
     ) -> Result<(ChosenModel, AdaptReport), LearnError> {
-        let Compared { adapter, found, report, validation } = compared;
-        let mut report = report.clone();
-        let adapted = (report.kept != Candidate::Joint)
-            .then(|| adapter.finish(found, report.kept, true, tell));
-        let adapted = adapted.transpose()?;
+        let ComparedMonth { adapter, compared, validation } = month;
+        let mut report = compared.report.clone();
+        let adapted = match report.kept {
+            Candidate::Joint => None,
+            kept => Some(adapter.describe(&adapter.retrain(compared, kept, tell)?, kept)?),
+        };
         if let Some(old) = self.in_use {
             let measure = || {
                 let rows = read_all_rows(self.table, &old.workload)?
@@ -115,10 +119,10 @@ impl MonthlyModels<'_> {
                     .into_owned();
                 CandidateFigures::measure(&old.workload, &old.scores(&rows)?, &rows)
             };
-            let new = adapted.as_ref().map_or(self.joint, |own| &own.file);
+            let new = &adapted.as_ref().unwrap_or(self.joint).file;
             // An old model that predicts something else has no claim.
             report.add_old(
-                measure().ok(),
+                measure().ok().filter(|_| !compared.found.is_empty()),
                 find_regression(self.table, [old, new], "").ok().flatten(),
             );
         }

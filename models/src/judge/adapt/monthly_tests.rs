@@ -25,7 +25,8 @@ fn run_months(seed: u64, months: u64, training: Training) -> Vec<[f64; 6]> {
             )
         };
         let tables = banks.map(|bank| tabulate(&window(bank)));
-        let joint = &training.run(&schema, &tables.each_ref(), 100 * seed + month);
+        let joint =
+            &ModelDocument::from(training.run(&schema, &tables.each_ref(), 100 * seed + month));
         for ((bank, table), in_use) in banks.into_iter().zip(&tables).zip(&mut in_use) {
             let (name, next) = (name_month(month), tabulate(&draw_month(bank, month + 1)));
             let old = in_use.take();
@@ -37,34 +38,29 @@ fn run_months(seed: u64, months: u64, training: Training) -> Vec<[f64; 6]> {
                 earlier: joints.last(),
                 in_use: old.as_ref(),
             };
-            // As the command does with too few cases.
-            let Ok(compared) = models.compare(&mut drop) else {
-                *in_use = Some(joint.clone());
-                continue;
-            };
-            let (chosen, report) = models.decide(&compared, &mut drop).unwrap();
+            let month = models.compare(&mut drop).unwrap();
+            let (chosen, report) = models.decide(&month, &mut drop).unwrap();
             let chosen = match chosen {
                 ChosenModel::Old => old.clone().unwrap(),
-                ChosenModel::Joint => joint.clone(),
+                ChosenModel::Joint => joint.file.clone(),
                 ChosenModel::Adapted(model) => model.file,
             };
-            let fixed = |kind| {
-                measure(
-                    &compared.adapter.finish(&compared.found, kind, true, &mut drop).unwrap(),
-                    &next,
-                )
-            };
-            let [own, average, stacked] =
-                [Candidate::Own, Candidate::Average, Candidate::Stacked].map(fixed);
+            let adapter = &month.adapter;
+            let rows = adapter.bank_rows.as_ref().unwrap();
+            let step = adapter.plan_last_step(joint, rows).unwrap();
+            let parts = step.train(rows, month.compared.counts.unwrap()).unwrap();
+            let average = adapter.cover(joint).unwrap().mix(&adapter.spec, &parts.own, 0.5);
+            let [own, average, stacked] = [parts.own, average, parts.stacked]
+                .map(|trees| measure(&adapter.describe(&trees, Candidate::Own).unwrap(), &next));
             let [used, first, joint] = [&chosen, joints.first().unwrap_or(joint), joint]
                 .map(|model| measure(model, &next));
-            if report.kept != Candidate::Average {
-                println!("{:?} instead of the average: {:+.3}", report.kept, used - average);
+            if report.kept != Candidate::Mixed {
+                println!("{:?} instead of the mix: {:+.3}", report.kept, used - average);
             }
             found.push([used, first, joint, own, average, stacked]);
             *in_use = Some(chosen);
         }
-        joints.push(joint.clone());
+        joints.push(joint.file.clone());
     }
     found
 }

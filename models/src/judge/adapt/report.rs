@@ -6,10 +6,11 @@ use quorate_protocols::text::Clean;
 use quorate_protocols::workload::{BoostSpec, Workload};
 use serde::Serialize;
 
+use super::super::choice::gain::Verdict;
 use super::super::choice::regression::is_significant;
 use super::super::compare::{ModelQuality, measure_rmse};
 use super::candidates::Measured;
-use super::{Contest, count_cases};
+use super::{Contest, NO_FOLDS, count_cases};
 use crate::error::LearnError;
 use crate::learn::adaptation::Candidate;
 use crate::rows::data::Dataset;
@@ -23,6 +24,18 @@ pub(super) enum Seen {
     /// Last month's joint model stands in for it, and has not.
     StandInNot,
     Perhaps,
+}
+
+/// Why a candidate is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reason {
+    /// The last step has one result, and the figures only describe it.
+    Rule,
+    /// The last step cannot choose its numbers of trees.
+    NoFolds,
+    LowestLoss,
+    /// The average is kept unless another candidate is clearly better.
+    AverageFirst,
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -85,9 +98,14 @@ pub struct AdaptReport {
     pub(super) unseen: bool,
     #[serde(skip)]
     seen: Seen,
-    /// Whether the average is kept unless another candidate is clearly better.
     #[serde(skip)]
-    prefers_average: bool,
+    pub(super) reason: Reason,
+    /// The weight of the own trees in the mixed model.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) own_weight: Option<f64>,
+    /// How the mixed model compares with the own trees, if the rule has chosen it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) against_own: Option<Verdict>,
     /// How the validation rows were chosen.
     pub(super) rows_chosen: String,
     /// Why the model in use stays.
@@ -97,54 +115,60 @@ pub struct AdaptReport {
 }
 
 impl AdaptReport {
+    /// Returns the report of candidates that were `found` on the validation rows, or of none.
     pub(super) fn new(
         own_columns: Vec<String>,
         contest: &Contest,
         spec: &BoostSpec,
-        found: &[Measured; 4],
+        found: &[Measured],
     ) -> Self {
-        let line = |(name, found): (Candidate, &Measured)| CandidateLine {
-            name,
+        let line = |found: &Measured| CandidateLine {
+            name: found.candidate,
             own_trees: found.own_trees,
             figures: found.figures,
         };
-        let candidates: Vec<_> = Candidate::ALL.into_iter().zip(found).map(line).collect();
-        let best = candidates.iter().min_by(|a, b| a.figures.loss().total_cmp(&b.figures.loss()));
+        let best = list_rivals(found).min_by(|a, b| a.figures.loss().total_cmp(&b.figures.loss()));
         Self {
-            kept: best.map_or(Candidate::Joint, |best| best.name),
+            kept: best.map_or(Candidate::Joint, |best| best.candidate),
             own_columns,
             validation_rows: contest.validation.rows,
             positives: count_cases(&contest.validation, spec),
             unseen: contest.seen != Seen::Perhaps,
             seen: contest.seen,
-            prefers_average: false,
+            reason: Reason::LowestLoss,
+            own_weight: None,
+            against_own: None,
             rows_chosen: contest.choice.clone(),
             objection: None,
-            candidates,
+            candidates: found.iter().map(line).collect(),
         }
+    }
+
+    pub(super) fn find_figures(&self, candidate: Candidate) -> Option<CandidateFigures> {
+        self.candidates.iter().find(|line| line.name == candidate).map(|line| line.figures)
     }
 
     /// Keeps the average, unless another candidate lowers its loss by a tenth beyond chance, and ranks the cases no worse. On a
     /// month's few cases, the lowest loss is mostly luck or calibration. Rows that the joint model may have seen flatter all
     /// candidates but the own trees.
-    pub(super) fn prefer_average(&mut self, found: &[Measured; 4]) {
-        let average = &found[Candidate::Average as usize];
-        let rank = |own: &Measured| match own.figures {
+    pub(super) fn prefer_average(&mut self, found: &[Measured]) {
+        let average = found.iter().find(|measured| measured.candidate == Candidate::Average);
+        let Some(average) = average.filter(|_| self.reason == Reason::LowestLoss) else { return };
+        let rank = |measured: &Measured| match measured.figures {
             CandidateFigures::Classes(quality) => quality.average_precision,
             CandidateFigures::Number { .. } => None,
         };
-        let is_clear = |kind: &Candidate| {
-            let other = &found[*kind as usize];
+        let is_clear = |other: &&Measured| {
             let pairs = average.losses.iter().zip(&other.losses);
             let gaps = Vec::from_iter(pairs.map(|(average, other)| 0.9 * average - other));
-            (self.seen != Seen::Perhaps || *kind == Candidate::Own)
+            (self.seen != Seen::Perhaps || other.candidate == Candidate::Own)
                 && is_significant(&gaps, 0.0)
                 && rank(other) >= rank(average)
         };
-        let loss = |candidate: &Candidate| found[*candidate as usize].figures.loss();
-        let best =
-            Candidate::ALL.into_iter().filter(is_clear).min_by(|a, b| loss(a).total_cmp(&loss(b)));
-        (self.kept, self.prefers_average) = (best.unwrap_or(Candidate::Average), true);
+        let clear = list_rivals(found).filter(is_clear);
+        let best = clear.min_by(|a, b| a.figures.loss().total_cmp(&b.figures.loss()));
+        self.kept = best.unwrap_or(average).candidate;
+        self.reason = Reason::AverageFirst;
     }
 
     /// Adds the model in use. It stays if there is an `objection` to the best other candidate.
@@ -161,11 +185,17 @@ impl AdaptReport {
     }
 }
 
-impl fmt::Display for AdaptReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let columns =
-            if self.own_columns.is_empty() { "none".into() } else { self.own_columns.join(", ") };
-        writeln!(f, "Your own columns: {}", Clean(&columns))?;
+/// Lists the candidates that can win a contest. The mixed model takes the place of the joint one.
+fn list_rivals(found: &[Measured]) -> impl Iterator<Item = &Measured> {
+    let has_mixed = found.iter().any(|measured| measured.candidate == Candidate::Mixed);
+    found.iter().filter(move |measured| !(has_mixed && measured.candidate == Candidate::Joint))
+}
+
+impl AdaptReport {
+    fn write_figures(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(first) = self.candidates.first() else {
+            return writeln!(f, "The rows are too few to measure the models.");
+        };
         let cases = self.positives.map_or(String::new(), |cases| format!(" with {cases} cases"));
         let seen = match self.seen {
             Seen::No => "the joint model has not seen",
@@ -176,32 +206,62 @@ impl fmt::Display for AdaptReport {
             Seen::Perhaps => "the joint model MAY HAVE SEEN",
         };
         let (rows, choice) = (self.validation_rows, &self.rows_chosen);
-        write!(f, "On {rows} rows{cases} that {seen} ({choice}):\n{:36}", "")?;
-        let headings = self.candidates[0].figures.list();
-        headings.iter().try_for_each(|(heading, _)| write!(f, " {heading:>9}"))?;
+        write!(f, "On {rows} rows{cases} that {seen} ({choice}):\n{:37}", "")?;
+        first.figures.list().iter().try_for_each(|(heading, _)| write!(f, " {heading:>9}"))?;
         for CandidateLine { name, figures, .. } in &self.candidates {
-            write!(f, "\n{name:36}")?;
+            write!(f, "\n{name:37}")?;
             figures.list().iter().try_for_each(|(_, value)| write!(f, " {value:9.4}"))?;
         }
-        let (measure, _) = headings[headings.len() - 1];
-        match &self.objection {
-            Some(why) => write!(f, "\nKept: {}; {}", self.kept, Clean(why)),
-            None => {
-                let has_old = self.candidates.iter().any(|own| own.name == Candidate::Old);
-                let old = if has_old {
-                    "\nThe model in use lacks the newest rows, so it stays only if that one is clearly worse."
-                } else {
-                    ""
-                };
-                let why = match (self.prefers_average, self.kept) {
-                    (true, Candidate::Average) => {
-                        format!("because no other has a clearly lower {measure}")
-                    }
-                    (true, _) => format!("for a clearly lower {measure} than the average's"),
-                    (false, _) => format!("for the lowest {measure}"),
-                };
-                write!(f, "\nKept {why}: {}{old}", self.kept)
+        let verdict = self.against_own.map(|verdict| match verdict {
+            Verdict::Better => "better than your own trees, beyond chance",
+            Verdict::WithinChance => "within chance of your own trees",
+            Verdict::Worse => "worse than your own trees, beyond chance",
+        });
+        if let Some(verdict) = verdict {
+            write!(f, "\nIn average precision, the mixed model is {verdict}.")?;
+        }
+        writeln!(f)
+    }
+
+    fn write_choice(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kept = self.kept;
+        let is_number =
+            matches!(self.find_figures(Candidate::Joint), Some(CandidateFigures::Number { .. }));
+        let measure = if is_number { "RMSE" } else { "log loss" };
+        match self.reason {
+            Reason::Rule => write!(
+                f,
+                "Kept: {kept}, which weigh {:.0} %. These figures do not decide, because your rows can lack other banks' kinds of cases.",
+                100.0 * self.own_weight.unwrap_or_default()
+            ),
+            Reason::NoFolds => write!(f, "Kept: {kept}, because {NO_FOLDS}."),
+            Reason::LowestLoss => write!(f, "Kept for the lowest {measure}: {kept}"),
+            Reason::AverageFirst if kept == Candidate::Average => {
+                write!(f, "Kept because no other has a clearly lower {measure}: {kept}")
+            }
+            Reason::AverageFirst => {
+                write!(f, "Kept for a clearly lower {measure} than the average's: {kept}")
             }
         }
+    }
+}
+
+impl fmt::Display for AdaptReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let columns =
+            if self.own_columns.is_empty() { "none".into() } else { self.own_columns.join(", ") };
+        writeln!(f, "Your own columns: {}", Clean(&columns))?;
+        self.write_figures(f)?;
+        if let Some(why) = &self.objection {
+            return write!(f, "Kept: {}; {}", self.kept, Clean(why));
+        }
+        self.write_choice(f)?;
+        if self.find_figures(Candidate::Old).is_some() {
+            write!(
+                f,
+                "\nThe model in use lacks the newest rows, so it stays only if that one is clearly worse."
+            )?;
+        }
+        Ok(())
     }
 }

@@ -13,7 +13,7 @@ use crate::learn::reasons::Reasons;
 use crate::schema_file::inference::infer::infer_schema;
 
 /// Payments whose fraud depends on the shared columns, and on `device`, which the joint model lacks.
-fn payments(seed: u64, rows: usize) -> String {
+pub(super) fn payments(seed: u64, rows: usize) -> String {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut draw = || f64::from(rng.next_u32() % 10_000) / 10_000.0;
     let mut text = "device,amount,age,channel,fraud\n".to_owned();
@@ -32,11 +32,11 @@ fn origin(text: String) -> TableOrigin {
     TableOrigin::Program(Arc::new(move |options| Table::parse_with(text.as_bytes(), options)))
 }
 
-fn read(text: &str, workload: &Workload) -> Dataset {
+pub(super) fn read(text: &str, workload: &Workload) -> Dataset {
     Fitted::new(&Table::parse(text.as_bytes()).unwrap(), workload, "").unwrap().rows
 }
 
-fn train_joint(change: impl FnOnce(BoostSpec) -> BoostSpec) -> ModelFile {
+pub(super) fn train_joint(change: impl FnOnce(BoostSpec) -> BoostSpec) -> ModelFile {
     let text = payments(1, 6000);
     let hints = Hints { ignored: vec!["device".into()], ..Hints::default() };
     let schema = infer_schema(&Table::parse(text.as_bytes()).unwrap(), "fraud", &hints).unwrap();
@@ -56,11 +56,19 @@ fn train_joint(change: impl FnOnce(BoostSpec) -> BoostSpec) -> ModelFile {
     }
 }
 
-type Outcome = Result<(ModelDocument, AdaptReport), LearnError>;
+pub(super) type Outcome = Result<(ModelDocument, AdaptReport), LearnError>;
 
 fn run(joint: &ModelFile, rows: usize, validation: Option<String>) -> (Outcome, Vec<String>) {
+    adapt_to(&joint.clone().into(), payments(1, rows), validation)
+}
+
+pub(super) fn adapt_to(
+    joint: &ModelDocument,
+    table: String,
+    validation: Option<String>,
+) -> (Outcome, Vec<String>) {
     let input = AdaptInput {
-        table: origin(payments(1, rows)),
+        table: origin(table),
         validation: validation.map(origin),
         options: ReadOptions::default(),
         schema: SchemaDocument::default(),
@@ -75,7 +83,7 @@ fn run(joint: &ModelFile, rows: usize, validation: Option<String>) -> (Outcome, 
     (outcome, warnings)
 }
 
-fn score(model: &ModelFile, text: &str) -> Vec<f64> {
+pub(super) fn score(model: &ModelFile, text: &str) -> Vec<f64> {
     let scores = model.scores(&read(text, &model.workload)).unwrap();
     scores.iter().map(|own| own[own.len() - 1]).collect()
 }
@@ -98,7 +106,8 @@ fn trees_keep_their_scores_on_the_bins_of_another_training() {
         assert_eq!(score_trees(first.align(&spec, &second)), score(&joint, &later));
         let odds = |share: f64| libm::log(share / (1.0 - share));
         let both = score(&joint, &later).into_iter().zip(score(&other, &later));
-        for (mean, (one, other)) in score_trees(first.average(&spec, &second)).into_iter().zip(both)
+        for (mean, (one, other)) in
+            score_trees(first.mix(&spec, &second, 0.5)).into_iter().zip(both)
         {
             assert!((2.0 * odds(mean) - odds(one) - odds(other)).abs() < 1e-7);
         }
@@ -141,8 +150,9 @@ fn the_report_says_whether_the_joint_model_may_have_seen_the_rows() {
     assert_eq!((model.evaluation(), report.rows_chosen.as_str()), (None, "drawn at random"));
     let (model, report) = run(&joint, 1500, Some(payments(2, 700))).0.unwrap();
     assert_eq!((report.unseen, model.evaluation().map(|known| known.rows)), (true, Some(700)));
-    let error = run(&joint, 1500, Some(payments(2, 20))).0.unwrap_err().to_string();
-    assert!(error.starts_with("the 20 validation rows with"), "{error}");
+    let (outcome, warnings) = run(&joint, 1500, Some(payments(2, 20)));
+    assert_eq!(outcome.unwrap().1.kept, Candidate::Mixed);
+    assert!(warnings.iter().any(|text| text.starts_with("your own columns are not used")));
     let error = run(&joint, 1500, Some(payments(1, 700))).0.unwrap_err().to_string();
     assert!(error.starts_with("700 of the 700 validation rows are also training rows"), "{error}");
 }
@@ -166,7 +176,7 @@ fn later_rows_judge_and_the_schema_file_decides_the_own_columns() {
         hints: Hints::default(),
         kept: Vec::new(),
     };
-    let (model, report) = adapt(&joint, &input, &mut drop).unwrap();
+    let (model, report) = adapt(&joint.into(), &input, &mut drop).unwrap();
     assert_eq!(report.rows_chosen, "dated from 2026-05-22, of new customers");
     assert_eq!(report.own_columns, ["branch", "device"]);
     assert_eq!(model.schema().unwrap().category("branch").unwrap().1.as_ref(), ["0", "1"]);
@@ -182,6 +192,8 @@ fn a_numeric_target_and_a_monotone_column_keep_their_meaning() {
     });
     let (model, report) = run(&joint, 1500, Some(payments(2, 1500))).0.unwrap();
     assert!(report.kept != Candidate::Joint && report.to_string().contains("RMSE"));
+    let error = run(&joint, 1500, Some(payments(2, 9))).0.unwrap_err().to_string();
+    assert!(error.starts_with("the 9 validation rows are too few"), "{error}");
     let rows = (0..100).map(|step| format!("0.9,{},0.9,web,0\n", f64::from(step) / 100.0));
     let scores =
         score(&model, &format!("device,amount,age,channel,fraud\n{}", String::from_iter(rows)));

@@ -28,6 +28,13 @@ pub struct PairedScores {
     rows: Vec<PairedRow>,
 }
 
+/// A bank's own model beside the joint one, and beside the result of its last step if it has one.
+#[derive(Clone)]
+pub struct BankScores {
+    pub joint: PairedScores,
+    pub adapted: Option<PairedScores>,
+}
+
 /// The figures of both models.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
@@ -126,6 +133,11 @@ impl PairedScores {
             all
         };
         parts.into_iter().reduce(add).unwrap_or_default()
+    }
+
+    /// Puts another model's `scores` in place of the joint one's.
+    pub(crate) fn replace_joint(&mut self, scores: Vec<Vec<f64>>) {
+        self.rows.iter_mut().zip(scores).for_each(|(row, scores)| row.scores[1] = scores);
     }
 
     fn count_cases(&self) -> usize {

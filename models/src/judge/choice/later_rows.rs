@@ -119,6 +119,11 @@ impl RowKeys {
         Some(split)
     }
 
+    /// Returns a number for a row that only the rows of its customer share.
+    pub(crate) fn find_customer(&self, row: usize) -> u64 {
+        self.customers.as_ref().map_or(row as u64, |customers| customers[row])
+    }
+
     /// Returns whether all these rows are dated from the day `first` on.
     pub(crate) fn begin_from(&self, rows: &[usize], first: f64) -> bool {
         self.days.as_ref().is_some_and(|days| rows.iter().all(|row| days[*row] >= first))

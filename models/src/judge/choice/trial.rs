@@ -19,9 +19,12 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;
 
 use super::super::compare::{LEAST_ROWS, ModelQuality, measure_rmse, pair_scores};
-use super::gain::PairedScores;
+use super::gain::BankScores;
 use super::later_rows::{OwnSplit, RowKeys};
 use crate::error::LearnError;
+use crate::judge::adapt::bank_rows::BankRows;
+use crate::judge::adapt::last_step::LastStep;
+use crate::learn::boost::{Ensemble, list_held_out, trees};
 use crate::learn::held_out::{Bins, Evaluation};
 use crate::learn::learner::{HeldOutParts, Model, RoundInput, contribute_blocks, learner};
 use crate::learn::local_trees::make_own_training;
@@ -48,6 +51,16 @@ pub struct TrialBank {
     sample: Dataset,
     /// Its rows as the job has them, if that holds some out.
     whole: Option<Dataset>,
+    /// The rows of its last step, if the job trains trees for two classes.
+    last_step: Option<LastStepRows>,
+}
+
+/// A bank's rows, and which of them the two kinds of measurement may train on.
+struct LastStepRows {
+    /// Those that the job does not hold out.
+    seen: BankRows,
+    /// For each row of the table, whether the trial trains on it.
+    is_training: Vec<bool>,
 }
 
 impl TrialBank {
@@ -63,13 +76,24 @@ impl TrialBank {
     ) -> Result<Self, LearnError> {
         let schema = job.workload.schema().ok_or(LearnError::State)?;
         let (rows, is_binary) = (read_all_rows(&table, &job.workload)?, schema.classes.len() == 2);
-        let ordered = RowKeys::read(&table, None).split(&rows, schema, permille);
+        let keys = RowKeys::read(&table, None);
+        let ordered = keys.split(&rows, schema, permille);
         let is_ordered = ordered.is_some();
         let OwnSplit { training, validation, choice } =
             ordered.unwrap_or_else(|| OwnSplit::draw(&rows, schema, permille));
         let cases = is_binary.then(|| rows.labels.iter().filter(|label| **label == 1).count());
         let (counts, validation) = ((rows.count(), cases), rows.select(&validation));
         let sample = sample_ranked_rows(&rows, is_binary, RANKED_ROWS);
+        let last_step = match &job.workload {
+            Workload::Boost(spec) if is_binary => {
+                let is_out = list_held_out(spec, &rows)?;
+                let mut is_training = vec![false; rows.rows];
+                training.iter().for_each(|row| is_training[*row] = true);
+                let seen = BankRows::new(&rows, &keys).keep(|row| !is_out[row]);
+                Some(LastStepRows { seen, is_training })
+            }
+            _ => None,
+        };
         drop(rows);
         let read_whole = || {
             FittedBlocks::of_job(&table, job, name)?
@@ -90,6 +114,7 @@ impl TrialBank {
             counts,
             sample,
             whole,
+            last_step,
         })
     }
 }
@@ -160,26 +185,49 @@ impl Trial {
     ///
     /// # Errors
     /// When a training fails, or the job holds no rows out.
-    pub fn compare_trained(&self, model: &ModelState) -> Result<Vec<PairedScores>, LearnError> {
-        let Manifest { workload, code, .. } = &self.job;
+    pub fn compare_trained(&self, model: &ModelState) -> Result<Vec<BankScores>, LearnError> {
+        let workload = &self.job.workload;
         let compare = |bank: &TrialBank| {
             let (learner, rows) =
                 learner(workload).zip(bank.whole.as_ref()).ok_or(LearnError::State)?;
-            pair_scores(
-                workload,
-                code,
-                model,
-                &learner.apart(model, rows, &bank.name)?.ok_or(LearnError::State)?,
-            )
+            let parts = learner.apart(model, rows, &bank.name)?.ok_or(LearnError::State)?;
+            self.score_bank(model, &parts, bank, false)
         };
         self.banks.iter().map(compare).collect()
+    }
+
+    /// Scores a bank's held-out rows with the joint `model`, its own one, and the result of its last step.
+    fn score_bank(
+        &self,
+        model: &ModelState,
+        parts: &HeldOutParts,
+        bank: &TrialBank,
+        is_trial: bool,
+    ) -> Result<BankScores, LearnError> {
+        let Manifest { workload, code, .. } = &self.job;
+        let joint = pair_scores(workload, code, model, parts)?;
+        let (Workload::Boost(spec), Some(LastStepRows { seen, is_training })) =
+            (workload, &bank.last_step)
+        else {
+            return Ok(BankScores { joint, adapted: None });
+        };
+        let all_rows = self.banks.iter().filter_map(|bank| bank.last_step.as_ref());
+        let all_rows = all_rows.map(|rows| rows.seen.count_all());
+        let class_rows = all_rows.reduce(|[a, b], [c, d]| [a + c, b + d]);
+        let step = LastStep::new(spec, Ensemble::new(spec, trees(model)?), class_rows, seen)?;
+        let rows = &seen.keep(|row| is_training[row] || !is_trial);
+        let mut adapted = joint.clone();
+        if let Some(counts) = step.choose_counts(rows)? {
+            adapted.replace_joint(step.score(&step.train(rows, counts)?, &parts.held_out)?);
+        }
+        Ok(BankScores { joint, adapted: Some(adapted) })
     }
 
     /// Trains again. Returns each bank's scores, and the joint model's quality on the validation rows of all banks.
     ///
     /// # Errors
     /// When a training fails.
-    pub fn compare(&self) -> Result<(Vec<PairedScores>, Evaluation), LearnError> {
+    pub fn compare(&self) -> Result<(Vec<BankScores>, Evaluation), LearnError> {
         let Manifest { workload, code, privacy, .. } = &self.job;
         let (state, mut all) = (self.train(workload, privacy)?, Dataset::empty());
         let compare = |bank: &TrialBank| {
@@ -190,7 +238,7 @@ impl Trial {
             let seen = seen.map_or_else(|| rows.into_owned(), |parts| parts.seen);
             let (held_out, own) = (bank.validation.clone(), make_own_training(workload, &state)?);
             all.append(held_out.clone());
-            pair_scores(workload, code, &state, &HeldOutParts { seen, held_out, own })
+            self.score_bank(&state, &HeldOutParts { seen, held_out, own }, bank, true)
         };
         let scores = self.banks.iter().map(compare).collect::<Result<_, LearnError>>()?;
         Ok((scores, evaluate(workload, &leanings(workload, code, &state, &all)?, &all)?))

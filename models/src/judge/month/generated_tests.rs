@@ -161,7 +161,7 @@ impl Training {
     pub(crate) fn run(self, schema: &SchemaDocument, tables: &[&Table], seed: u64) -> ModelFile {
         let plain = BoostSpec::default_for(schema.file.to_schema().unwrap().0);
         let spec = match self.epsilon {
-            Some(_) => plain.with_private_defaults(),
+            Some(_) => plain.with_rule_defaults(),
             None => plain.with_sealed_defaults().into_sealed(),
         };
         let terms = JobTerms { parties: tables.len().try_into().unwrap(), ..JobTerms::default() };

@@ -5,7 +5,7 @@ use quorate_protocols::model::{Boost, BoostTree, ModelState};
 use quorate_protocols::workload::{BoostSpec, Buckets, NextSpec, Workload};
 
 use super::super::LearnError;
-use super::{BinnedRows, SLOPE_UNIT, leanings};
+use super::{BinnedRows, SCORE_UNIT, SLOPE_UNIT, leanings};
 use crate::rows::data::Dataset;
 
 /// Trees, with the [places](Buckets::place) at which the bins of each number begin.
@@ -72,12 +72,30 @@ impl Ensemble {
         Self { cuts, base: self.base, trees }
     }
 
-    /// Returns the trees whose score is the mean of these trees' score and that of `other`.
-    pub(crate) fn average(&self, spec: &BoostSpec, other: &Self) -> Self {
-        let mut both = self.align(spec, other);
-        both.trees.extend(other.rebin(spec, both.cuts.clone()).trees);
-        both.trees.iter_mut().flat_map(|tree| &mut tree.nodes).for_each(|node| node.leaf /= 2);
-        Self { base: self.base.midpoint(other.base), ..both }
+    /// Returns the trees whose score is that of `other` times its `weight`, plus that of these trees times the rest.
+    pub(crate) fn mix(&self, spec: &BoostSpec, other: &Self, weight: f64) -> Self {
+        let mut both = self.align(spec, other).scale_from(0, 1.0 - weight);
+        both.trees.extend(other.rebin(spec, both.cuts.clone()).scale_from(0, weight).trees);
+        let gap = (other.base - self.base) as f64 * SCORE_UNIT;
+        both.shift(weight * gap)
+    }
+
+    /// Returns these trees, with the values of those from number `first` on times a `factor`.
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "exports hold values with single precision"
+    )]
+    pub(crate) fn scale_from(mut self, first: usize, factor: f64) -> Self {
+        for node in self.trees.iter_mut().skip(first).flat_map(|tree| &mut tree.nodes) {
+            node.leaf = (node.leaf as f64 * factor) as f32 as i64;
+        }
+        self
+    }
+
+    /// Returns these trees, with so many log-odds added to every score.
+    #[expect(clippy::cast_possible_truncation, reason = "log-odds are small")]
+    pub(crate) fn shift(self, log_odds: f64) -> Self {
+        Self { base: self.base + (log_odds / SCORE_UNIT) as i64, ..self }
     }
 
     /// Gives each node the second derivatives of these rows, by which reasons and importance weigh it. Sealed trees have none, and

@@ -37,6 +37,7 @@ pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, is_disabled};
 use crate::job::{AuthorityKey, Manifest};
+use crate::payload::OpenedSum;
 use crate::policy::MOST_EPSILON;
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
@@ -83,6 +84,28 @@ impl Manifest {
     #[must_use]
     pub const fn is_checked(&self) -> bool {
         self.protocol == checked::PROTOCOL_ID
+    }
+
+    /// Returns whether the first round opens the rows of two classes, with noise.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn opens_class_rows(&self) -> bool {
+        self.workload.find_sealed(0).is_some_and(|(trees, round)| {
+            round == 0 && trees.sketch && trees.real.is_none() && trees.schema.classes.len() == 2
+        })
+    }
+
+    /// Returns the noisy rows of both classes in the `first` result, if it [opens them](Self::opens_class_rows).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read_class_rows(&self, first: &OpenedSum) -> Option<[u64; 2]> {
+        self.opens_class_rows().then_some(())?;
+        // A result of private trees ends with its deviation.
+        let (words, unit) = match self.workload.has_private_trees() {
+            true => (first.body.split_last()?.1, CLASS_WEIGHT),
+            false => (first.body.as_slice(), 1),
+        };
+        Some(words.last_chunk()?.map(|count: i64| count.max(0).unsigned_abs() / u64::from(unit)))
     }
 
     /// Returns the searcher and the dealer of sealed trees.

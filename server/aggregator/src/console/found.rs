@@ -45,6 +45,13 @@ pub(super) async fn load_model(
         Ok(state) => state,
     };
     let mut model = ModelDocument::new(ModelFile::new(&manifest, state, history), &manifest);
+    if manifest.opens_class_rows()
+        && let Some(first) = model.history.first()
+        && let Ok(reader) = results::reader(aggregator, &job, 0).await
+    {
+        let sum = read_sum(&manifest, 0, first.members.len(), &reader).await?;
+        model.provenance.class_rows = manifest.read_class_rows(&sum);
+    }
     let earlier = companions::companions(State(Arc::clone(aggregator)), Path(job.to_string()));
     let Json(earlier) = earlier.await.map_err(|problem| anyhow::anyhow!("{}", problem.code()))?;
     model.add_status(status, earlier);

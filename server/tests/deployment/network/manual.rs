@@ -4,6 +4,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Stdio;
 
+use quorate_client::internal::invent_tables;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_tests::testbed::isolated_command;
 
@@ -86,19 +88,16 @@ fn the_half_hour_ends_with_a_sum() {
 fn a_bank_of_the_tutorial_gets_the_model_with_four_commands() {
     alone("manual::a_bank_of_the_tutorial_gets_the_model_with_four_commands", |world| {
         let (_, page) = TUTORIAL.split_once("\n## Across organisations\n").unwrap();
-        let of_bank = blocks(page).into_iter().filter(|(hosts, _)| hosts.contains(&"bank-1"));
+        let (training, _) = page.split_once("\nA month later").unwrap();
+        let of_bank = blocks(training).into_iter().filter(|(hosts, _)| hosts.contains(&"bank-1"));
         assert_eq!(of_bank.map(|(_, block)| block.matches("quorate ").count()).sum::<usize>(), 4);
         let banks = ["bank-1", "bank-2", "bank-3"];
-        for bank in banks {
-            let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples");
-            std::fs::create_dir(world.path(bank)).unwrap();
-            std::fs::copy(
-                examples.join(format!("{bank}-may.csv")),
-                world.path(bank).join("may.csv"),
-            )
-            .unwrap();
+        for table in invent_tables(1) {
+            let (bank, month) = table.file_name.rsplit_once('-').unwrap();
+            std::fs::create_dir_all(world.path(bank)).unwrap();
+            std::fs::write(world.path(bank).join(month), table.text).unwrap();
         }
-        // The README's test trains the default number of trees.
+        // A simulation in `quorate-models` trains the default number of rules.
         let page = page.replace("--parties 3", "--parties 3 --rounds 20");
         let printed = run_page(&world, &page).concat().concat();
         assert_eq!(
@@ -107,7 +106,21 @@ fn a_bank_of_the_tutorial_gets_the_model_with_four_commands() {
             "{printed}"
         );
         let read = |host: &str| ModelFile::read(&world.path(host).join("model.json")).unwrap();
-        assert!(read("agg").workload.is_sealed());
+        assert!(read("agg").workload.has_private_trees());
+        assert_eq!(printed.matches("true rate  AP adapted").count(), 3, "{printed}");
+        assert_eq!(printed.matches("better than your own trees, beyond").count(), 3, "{printed}");
+        let class_rows = |host: &str| {
+            let file = world.path(host).join("model.json");
+            ModelDocument::read(&file).unwrap().provenance.class_rows.unwrap()
+        };
+        for bank in banks {
+            assert_eq!(class_rows(bank), class_rows("agg"));
+            let adapted = world.path(bank).join("model.adapted.json");
+            assert_eq!(adapted.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+            // The party has written the model that the later command has measured.
+            let measured = ModelFile::read(&world.path(bank).join("adapted.json")).unwrap();
+            assert_eq!(ModelFile::read(&adapted).unwrap().state, measured.state);
+        }
         assert_eq!(banks.map(|bank| read(bank).hash()), [read("agg").hash(); 3]);
     });
 }

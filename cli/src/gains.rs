@@ -1,7 +1,8 @@
 //! The table that ends every training: each bank's own result beside the joint one.
 
-use quorate_client::internal::{Gain, GainFigures, PairedScores, Verdict};
+use quorate_client::internal::{BankScores, Gain, GainFigures, PairedScores, Verdict};
 use quorate_client::learn::compare::JointAndOwn;
+use quorate_protocols::workload::Workload;
 
 /// Stands for a figure that too few rows support.
 const NO_FIGURE: &str = "-";
@@ -9,25 +10,74 @@ const NO_FIGURE: &str = "-";
 /// The name of the line for all banks together.
 const ALL: &str = "all";
 
+const ADAPTED: &str = "AP adapted is that of the joint model mixed with a bank's own trees, as by `quorate model adapt`.";
+
 /// The gain of each bank that has enough rows, and of all together.
 #[derive(Default)]
-pub(super) struct Gains {
-    pub(super) banks: Vec<Option<Gain>>,
-    pub(super) all: Option<Gain>,
+pub(crate) struct Gains {
+    pub(crate) banks: Vec<Option<Gain>>,
+    pub(crate) all: Option<Gain>,
+    /// The same for each bank's adapted model in place of the joint one.
+    pub(crate) adapted: Option<Box<Gains>>,
+}
+
+/// Returns how a job has chosen the rows that it holds out, in words that follow "rows".
+pub(crate) fn describe_held_out(workload: &Workload) -> &'static str {
+    match workload {
+        Workload::Boost(spec) if spec.validates_by_date() => "with the newest dates",
+        _ => "drawn at random",
+    }
 }
 
 impl Gains {
-    pub(super) fn judge(banks: Vec<PairedScores>) -> Self {
+    pub(crate) fn judge(banks: Vec<PairedScores>) -> Self {
         let own = Vec::from_iter(
             banks.iter().map(|scores| scores.has_enough().then(|| scores.judge()).flatten()),
         );
         let all =
             if let [Some(only)] = own[..] { Some(only) } else { PairedScores::join(banks).judge() };
-        Self { banks: own, all }
+        Self { banks: own, all, adapted: None }
+    }
+
+    /// As [`Self::judge`], with the adapted models if all banks have one.
+    pub(crate) fn judge_adapted(banks: Vec<BankScores>) -> Self {
+        let mut joint = Vec::new();
+        let mut adapted = Vec::new();
+        for scores in banks {
+            joint.push(scores.joint);
+            adapted.push(scores.adapted);
+        }
+        let adapted = Option::from_iter(adapted).map(Self::judge).map(Box::new);
+        Self { adapted, ..Self::judge(joint) }
+    }
+
+    /// Lists the gain of each bank, and then that of all.
+    fn list_lines(&self) -> impl Iterator<Item = Option<Gain>> {
+        self.banks.iter().copied().chain([self.all])
+    }
+
+    /// Returns for whom a model is better or worse than the model alone.
+    fn describe_verdicts(&self, names: &[&str]) -> String {
+        // With one party, the line for all banks would repeat its verdict.
+        let names = names.iter().copied().chain((names.len() > 1).then_some("all together"));
+        let lines = Vec::from_iter(names.zip(self.list_lines()));
+        let list = |(words, verdict): (&str, Verdict)| {
+            let has_verdict =
+                |gain: &Option<Gain>| gain.is_some_and(|gain| gain.verdict == verdict);
+            let found = lines.iter().filter(|(_, gain)| has_verdict(gain));
+            let names = Vec::from_iter(found.map(|(name, _)| *name));
+            (!names.is_empty()).then(|| format!("{words} for {}", names.join(", ")))
+        };
+        let parts = [
+            ("better", Verdict::Better),
+            ("within chance of the model alone", Verdict::WithinChance),
+            ("worse", Verdict::Worse),
+        ];
+        Vec::from_iter(parts.into_iter().filter_map(list)).join("; ")
     }
 
     /// Returns a warning if the joint model loses to the banks' own, over all rows.
-    pub(super) fn warn_of_loss(&self) -> Option<String> {
+    pub(crate) fn warn_of_loss(&self) -> Option<String> {
         let all = self.all.filter(|all| all.figures.loses())?;
         let ((measure, _), [own, joint]) = all.figures.find_main();
         let chance =
@@ -40,10 +90,10 @@ impl Gains {
 }
 
 /// A further column, with the average precision that each bank and then all get from another model.
-pub(super) struct OtherModel<'a> {
-    pub(super) heading: &'static str,
-    pub(super) name: &'static str,
-    pub(super) precisions: &'a [Option<f64>],
+pub(crate) struct OtherModel<'a> {
+    pub(crate) heading: &'static str,
+    pub(crate) name: &'static str,
+    pub(crate) precisions: &'a [Option<f64>],
 }
 
 /// Returns the heading and the text of each cell. Scripts may read them by position, so new ones come last.
@@ -98,7 +148,7 @@ impl GainTable {
     pub(crate) const TITLE: &str = "On each bank's rows that neither model has seen";
 
     /// Returns the table of the named banks, unless all together have no figures. `choices` say how their rows were chosen.
-    pub(super) fn new(
+    pub(crate) fn new(
         names: &[&str],
         gains: &Gains,
         others: &[OtherModel<'_>],
@@ -108,20 +158,22 @@ impl GainTable {
             (gains.all?, || others.iter().filter(|other| !other.precisions.is_empty()));
         let lines =
             names.iter().copied().zip(gains.banks.iter().copied()).chain([(ALL, Some(all))]);
-        let (mut table, mut small, mut verdicts) = (
-            Self { measure: all.figures.find_main().0, ..Self::default() },
-            Vec::new(),
-            Vec::new(),
-        );
+        let mut table = Self { measure: all.figures.find_main().0, ..Self::default() };
+        let mut small = Vec::new();
         for (at, (name, gain)) in lines.enumerate() {
             let Some(gain) = gain else {
                 small.push(name);
                 continue;
             };
-            let cells = list_cells(
+            let mut cells = list_cells(
                 &gain,
                 others().map(|other| (other.heading, other.precisions.get(at).copied().flatten())),
             );
+            if let Some(adapted) = &gains.adapted {
+                let figures = adapted.list_lines().nth(at).flatten().map(|gain| gain.figures);
+                let precision = figures.map(|figures| format!("{:.3}", figures.find_main().1[1]));
+                cells.push(("AP adapted", precision.unwrap_or_else(|| NO_FIGURE.to_owned())));
+            }
             table.header =
                 ["bank"].into_iter().chain(cells.iter().map(|(heading, _)| *heading)).collect();
             table.rows.push(
@@ -131,25 +183,13 @@ impl GainTable {
                     .collect(),
             );
             table.pairs.push((name.to_owned(), gain.figures.find_main().1));
-            verdicts.push((if at < names.len() { name } else { "all together" }, gain.verdict));
         }
-        // A single party is all.
-        verdicts.truncate(if names.len() == 1 { 1 } else { verdicts.len() });
-        let list = |(words, verdict): (&str, Verdict)| {
-            let names =
-                Vec::from_iter(verdicts.iter().filter(|own| own.1 == verdict).map(|own| own.0));
-            (!names.is_empty()).then(|| format!("{words} for {}", names.join(", ")))
-        };
-        let parts = [
-            ("better", Verdict::Better),
-            ("within chance of the model alone", Verdict::WithinChance),
-            ("worse", Verdict::Worse),
-        ];
-        table.verdict = format!(
-            "In {}, the joint model is {}.",
-            table.measure.0,
-            Vec::from_iter(parts.into_iter().filter_map(list)).join("; ")
-        );
+        let verdicts = gains.describe_verdicts(names);
+        table.verdict = format!("In {}, the joint model is {verdicts}.", table.measure.0);
+        if let Some(adapted) = &gains.adapted {
+            table.verdict +=
+                &format!(" The adapted model is {}.", adapted.describe_verdicts(names));
+        }
         table.notes.extend(describe_choices(names, choices));
         table.notes.extend((!small.is_empty()).then(|| {
             format!(
@@ -160,10 +200,20 @@ impl GainTable {
         table
             .notes
             .extend(others().map(|other| format!("{} is that of {}.", other.heading, other.name)));
+        table.notes.extend(gains.adapted.is_some().then(|| ADAPTED.to_owned()));
         Some(table)
     }
 
-    pub(super) fn to_text(&self) -> String {
+    /// Returns the table of a party that knows only its own rows, if it has enough.
+    pub(crate) fn of_one_bank(name: &str, gains: &Gains, choice: &str) -> Option<Self> {
+        gains.banks.first()?.as_ref()?;
+        let mut table = Self::new(&[name], gains, &[], &[choice.to_owned()])?;
+        // The line for all banks would repeat the first.
+        table.rows.truncate(1);
+        Some(table)
+    }
+
+    pub(crate) fn to_text(&self) -> String {
         let header: Vec<String> = self.header.iter().map(ToString::to_string).collect();
         let lines = || std::iter::once(&header).chain(&self.rows);
         let mut text = format!("{}:", Self::TITLE);
@@ -220,6 +270,7 @@ mod tests {
         let gains = Gains {
             banks: vec![None, gain(600, 0.9, Verdict::Better)],
             all: gain(700, 0.7, Verdict::WithinChance),
+            adapted: None,
         };
         let table = GainTable::new(&["small", "large"], &gains, &[], &[]).unwrap();
         let lines = [

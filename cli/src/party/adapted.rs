@@ -1,0 +1,109 @@
+//! Writes a party's adapted model beside the joint one, and shows what the party has gained.
+
+use std::path::Path;
+
+use anyhow::Context as _;
+use quorate_client::internal::{BankModel, read_table, replace_private_file};
+use quorate_client::learn::model_document::ModelDocument;
+use quorate_client::party::{Party, PartyEvent};
+use quorate_client::ports::compute;
+use serde_json::json;
+
+use super::{Participation, lines};
+use crate::gains::{GainTable, Gains};
+
+/// Runs the last step after the `joint` model has been written to `file`. The job has succeeded
+/// whatever happens here, so a failure only warns.
+pub(super) async fn write_beside(
+    party: &Party,
+    file: &Path,
+    joint: ModelDocument,
+    args: &Participation,
+) {
+    // A device or a pipe has no place beside it.
+    if !BankModel::follows(&joint) || !file.is_file() {
+        return;
+    }
+    let place = BankModel::locate(file);
+    if !args.json {
+        lines::print_text("adapting it to your rows");
+    }
+    match adapt(joint, &place, args).await {
+        Ok(ending) if args.json => lines::print_object(&ending.to_json(file, &place)),
+        Ok(ending) => ending.print(party.name().as_str(), file, &place),
+        Err(error) => {
+            let stale = if place.is_file() { ", so that file is outdated" } else { "" };
+            let detail = format!(
+                "cannot write {} ({error:#}){stale}. Use the joint model, or run `quorate model adapt {} TABLE`",
+                place.display(),
+                file.display()
+            );
+            party.report(&PartyEvent::DataNote { detail });
+        }
+    }
+}
+
+/// What a party tells its owner after the last step.
+struct Ending {
+    unchanged_because: Option<&'static str>,
+    /// `None` if the job holds no rows out.
+    gains: Option<Gains>,
+    /// How the held-out rows were chosen.
+    choice: &'static str,
+}
+
+async fn adapt(joint: ModelDocument, place: &Path, args: &Participation) -> anyhow::Result<Ending> {
+    let source = args.own_source()?;
+    let place = place.to_owned();
+    let work = move || {
+        let table = read_table(&source, joint.schema()?.column_names().map(String::as_str));
+        let table = table.context("the table cannot be read again")?;
+        let BankModel { model, unchanged_because, scores } = BankModel::new(&joint, table)?;
+        replace_private_file(&place, &serde_json::to_vec(&model.document(None)?)?)?;
+        Ok(Ending {
+            unchanged_because,
+            gains: scores.map(|scores| Gains::judge_adapted(vec![scores])),
+            choice: crate::gains::describe_held_out(&joint.workload),
+        })
+    };
+    compute(work).await?
+}
+
+impl Ending {
+    fn to_json(&self, joint: &Path, adapted: &Path) -> serde_json::Value {
+        let gains = self.gains.as_ref();
+        json!({
+            "event": "adapted",
+            "model": joint.to_string_lossy(),
+            "adapted_model": adapted.to_string_lossy(),
+            "unchanged_because": self.unchanged_because,
+            "comparison": gains.and_then(|gains| gains.all),
+            "adapted_comparison": gains.and_then(|gains| gains.adapted.as_ref()?.all),
+        })
+    }
+
+    fn print(&self, bank: &str, joint: &Path, adapted: &Path) {
+        let (joint, adapted) = (joint.display(), adapted.display());
+        let mut text = vec![match self.unchanged_because {
+            None => format!(
+                "score your rows with {adapted}, and keep that file to yourself; only {joint} may be shared"
+            ),
+            Some(why) => format!("{adapted} holds the joint model unchanged, because {why}"),
+        }];
+        let table =
+            self.gains.as_ref().map(|gains| GainTable::of_one_bank(bank, gains, self.choice));
+        match table {
+            Some(Some(table)) => {
+                text.push(table.to_text());
+                text.extend(table.notes);
+                text.push(table.verdict);
+            }
+            // The party has said that too few cases were held out.
+            Some(None) => {}
+            None => text.push(format!(
+                "the job has held no rows out; to compare the models, run `quorate model adapt {joint} TABLE --validation LATER_TABLE`"
+            )),
+        }
+        text.iter().flat_map(|part| part.lines()).for_each(lines::print_text);
+    }
+}
