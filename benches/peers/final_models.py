@@ -24,6 +24,20 @@ from sklearn.metrics import average_precision_score
 from sklearn.model_selection import train_test_split
 from tables import TASKS, Task
 
+#: Generated tables, and then public ones.
+DATA_SETS = {
+    name: (TABLES | TASKS)[name]
+    for name in [
+        "payments with 3,000 frauds",
+        "rare fraud, five banks",
+        "three banks, each with its own kind of fraud",
+        "small unequal banks, each with its own branches",
+        "card clients (public)",
+        "incomes (public)",
+        "radar echoes (public)",
+        "satellite pictures (public)",
+    ]
+}
 FLAGS = {"sealed": [], "private": ["--epsilon", "4"]}
 #: The leaves, the least rows of a leaf, and the L2 penalty that LightGBM tries.
 GRID = list(itertools.product((7, 31), (5, 50), (1, 30)))
@@ -105,7 +119,7 @@ def main() -> None:
     arguments = parser.parse_args()
     if not arguments.json:
         print("|", " | ".join(["data set", "cases", *HEADINGS]), "|")
-    for name, make in (TABLES | TASKS).items():
+    for name, make in DATA_SETS.items():
         if arguments.only not in name:
             continue
         task = make(np.random.default_rng(11))

@@ -380,7 +380,7 @@ async fn reached(known: &KnownService, is_local: bool) -> anyhow::Result<Option<
         return Ok(Some(Finding::advice(
             "KEYS_CHANGED",
             &format!("the keys of {whom} differ from those in its invitation"),
-            "if its operator has rotated the keys, no action is needed; otherwise ask for a new invitation",
+            "if its operator has rotated the keys or restored it, no action is needed; otherwise ask for a new invitation",
         )));
     }
     let off = about.now_ms.map_or(0, |theirs| theirs.abs_diff(now_ms()));

@@ -3,6 +3,7 @@
 use quorate_client::internal::{BankScores, Gain, GainFigures, PairedScores, Verdict};
 use quorate_client::learn::compare::JointAndOwn;
 use quorate_protocols::workload::Workload;
+use serde_json::{Value, json};
 
 /// Stands for a figure that too few rows support.
 const NO_FIGURE: &str = "-";
@@ -19,6 +20,17 @@ pub(crate) struct Gains {
     pub(crate) all: Option<Gain>,
     /// The same for each bank's adapted model in place of the joint one.
     pub(crate) adapted: Option<Box<Gains>>,
+}
+
+/// Returns the gain of an adapted model as JSON, with its figures under the key `adapted`.
+pub(crate) fn describe_adapted(gain: Option<Gain>) -> Value {
+    let mut value = json!(gain);
+    if let Some(keys) = value.as_object_mut()
+        && let Some(figures) = keys.remove("joint")
+    {
+        keys.insert("adapted".to_owned(), figures);
+    }
+    value
 }
 
 /// Returns how a job has chosen the rows that it holds out, in words that follow "rows".
@@ -57,7 +69,7 @@ impl Gains {
     }
 
     /// Returns for whom a model is better or worse than the model alone.
-    fn describe_verdicts(&self, names: &[&str]) -> String {
+    fn describe_verdicts(&self, names: &[&str], within_chance: &str) -> String {
         // With one party, the line for all banks would repeat its verdict.
         let names = names.iter().copied().chain((names.len() > 1).then_some("all together"));
         let lines = Vec::from_iter(names.zip(self.list_lines()));
@@ -70,7 +82,7 @@ impl Gains {
         };
         let parts = [
             ("better", Verdict::Better),
-            ("within chance of the model alone", Verdict::WithinChance),
+            (within_chance, Verdict::WithinChance),
             ("worse", Verdict::Worse),
         ];
         Vec::from_iter(parts.into_iter().filter_map(list)).join("; ")
@@ -184,11 +196,13 @@ impl GainTable {
             );
             table.pairs.push((name.to_owned(), gain.figures.find_main().1));
         }
-        let verdicts = gains.describe_verdicts(names);
+        let verdicts = gains.describe_verdicts(names, "within chance of the model alone");
         table.verdict = format!("In {}, the joint model is {verdicts}.", table.measure.0);
         if let Some(adapted) = &gains.adapted {
-            table.verdict +=
-                &format!(" The adapted model is {}.", adapted.describe_verdicts(names));
+            table.verdict += &format!(
+                " Against the model alone, the adapted one is {}.",
+                adapted.describe_verdicts(names, "within chance")
+            );
         }
         table.notes.extend(describe_choices(names, choices));
         table.notes.extend((!small.is_empty()).then(|| {

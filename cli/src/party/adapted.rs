@@ -5,32 +5,45 @@ use std::path::Path;
 use anyhow::Context as _;
 use quorate_client::internal::{BankModel, read_table, replace_private_file};
 use quorate_client::learn::model_document::ModelDocument;
-use quorate_client::party::{Party, PartyEvent};
+use quorate_client::party::PartyEvent;
 use quorate_client::ports::compute;
 use serde_json::json;
 
 use super::{Participation, lines};
-use crate::gains::{GainTable, Gains};
+use crate::gains::{GainTable, Gains, describe_adapted, describe_held_out};
 
-/// Runs the last step after the `joint` model has been written to `file`. The job has succeeded
-/// whatever happens here, so a failure only warns.
-pub(super) async fn write_beside(
-    party: &Party,
-    file: &Path,
-    joint: ModelDocument,
-    args: &Participation,
-) {
-    // A device or a pipe has no place beside it.
-    if !BankModel::follows(&joint) || !file.is_file() {
-        return;
+/// Returns the model in a file, if a last step follows it.
+fn read_joint(file: &Path) -> Option<ModelDocument> {
+    // Reading a device, such as standard output, may never end.
+    let model = file.is_file().then(|| ModelDocument::read(file).ok()).flatten();
+    model.filter(|model| BankModel::follows(model))
+}
+
+/// Says how to adapt the model of a party that keeps running.
+///
+/// # Security
+/// Such a party does not adapt it, because the time of its next request or upload would tell the aggregator about its rows.
+pub(super) fn advise(file: &Path) {
+    if read_joint(file).is_some() {
+        lines::print_text(&format!(
+            "a party that keeps running writes no adapted model; run `quorate model adapt {} TABLE --out {}`",
+            file.display(),
+            BankModel::locate(file).display()
+        ));
     }
+}
+
+/// Runs the last step for the new model in `file`. The job has succeeded whatever happens here, so
+/// a failure only warns.
+pub(super) async fn write_beside(bank: &str, file: &Path, args: &Participation) {
+    let Some(joint) = read_joint(file) else { return };
     let place = BankModel::locate(file);
     if !args.json {
         lines::print_text("adapting it to your rows");
     }
     match adapt(joint, &place, args).await {
         Ok(ending) if args.json => lines::print_object(&ending.to_json(file, &place)),
-        Ok(ending) => ending.print(party.name().as_str(), file, &place),
+        Ok(ending) => ending.print(bank, file, &place),
         Err(error) => {
             let stale = if place.is_file() { ", so that file is outdated" } else { "" };
             let detail = format!(
@@ -38,7 +51,8 @@ pub(super) async fn write_beside(
                 place.display(),
                 file.display()
             );
-            party.report(&PartyEvent::DataNote { detail });
+            let print = if args.json { lines::print_json } else { lines::print_line };
+            print(&PartyEvent::DataNote { detail });
         }
     }
 }
@@ -63,7 +77,7 @@ async fn adapt(joint: ModelDocument, place: &Path, args: &Participation) -> anyh
         Ok(Ending {
             unchanged_because,
             gains: scores.map(|scores| Gains::judge_adapted(vec![scores])),
-            choice: crate::gains::describe_held_out(&joint.workload),
+            choice: describe_held_out(&joint.workload),
         })
     };
     compute(work).await?
@@ -78,7 +92,7 @@ impl Ending {
             "adapted_model": adapted.to_string_lossy(),
             "unchanged_because": self.unchanged_because,
             "comparison": gains.and_then(|gains| gains.all),
-            "adapted_comparison": gains.and_then(|gains| gains.adapted.as_ref()?.all),
+            "adapted_comparison": describe_adapted(gains.and_then(|gains| gains.adapted.as_ref()?.all)),
         })
     }
 

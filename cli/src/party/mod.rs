@@ -22,7 +22,7 @@ mod trees;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, Subcommand};
@@ -34,7 +34,6 @@ use quorate_client::internal::{
     write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::{
     DataSource, Finished, Mean, NetworkFinished, Party, PartyConfig, PartyData, PartyError,
     PartyEvent, PaymentsPart,
@@ -332,14 +331,15 @@ struct Participation {
     /// Output file for the model, written when the job ends, for `quorate predict` and `quorate
     /// card`. A new model replaces it, unless it is unfinished or clearly worse on your rows. Such
     /// models, and other results such as evaluations, go to a separate file in the same folder.
-    /// With trees for two classes, FILE.adapted.json gets this party's adapted model, which is not for sharing.
+    /// With trees for two classes, FILE.adapted.json gets this party's adapted model, which is not for sharing,
+    /// except with --keep-running.
     /// With sealed trees, FILE.covers.json gets the counts of this party's rows, for reasons. A
     /// vertical job writes only this party's weights or trees, which cannot score rows. In a
     /// payments job, only the network gets a model. An
     /// averaging job writes the last mean, in NumPy format if the name ends with .npy.
     #[arg(long, value_name = "FILE.json|FILE.npy", output_file())]
     model: Option<PathBuf>,
-    /// Omission of the adapted model, for commands that adapt the joint one themselves.
+    /// Omission of the adapted model, for `quorate train`.
     #[arg(long, hide = true)]
     joint_only: bool,
     /// Maximum number of payments that the network of a payments job scores. The default is all.
@@ -371,6 +371,11 @@ impl Participation {
         rules.vector_kinds = self.allowed.list_kinds();
         rules.schema = self.schema.as_deref().map(SchemaDocument::read).transpose()?.map(Arc::new);
         Ok(rules.under(self.decision.clone())?)
+    }
+
+    /// Returns when the model's file was last written.
+    fn find_model_time(&self) -> Option<SystemTime> {
+        self.model.as_ref()?.metadata().ok()?.modified().ok()
     }
 
     /// The party's file, and how it is to be read.
@@ -466,7 +471,23 @@ fn needs_review(error: &anyhow::Error) -> bool {
     error.is::<WorseModel>() || matches!(error.downcast_ref(), Some(PartyError::RevealingScores(_)))
 }
 
+/// Takes part, and then adapts a new joint model.
+///
+/// # Security
+/// The time of the last step depends on the rows, and a clearly worse model gets none. So it begins only when
+/// all connections are closed.
 async fn take_part(mut args: Participation) -> anyhow::Result<()> {
+    let time_before = args.find_model_time();
+    let name = connect_and_work(&mut args).await?;
+    let is_new = args.find_model_time() != time_before;
+    if let Some(file) = args.model.as_ref().filter(|_| is_new && !args.joint_only) {
+        adapted::write_beside(name.as_str(), file, &args).await;
+    }
+    Ok(())
+}
+
+/// Returns the party's name, once its work is done and it has no connection left.
+async fn connect_and_work(args: &mut Participation) -> anyhow::Result<Name> {
     if args.data.as_os_str() != "-" && !args.data.is_file() && !args.data.is_dir() {
         bail!("there is no file {}", args.data.display());
     }
@@ -491,30 +512,41 @@ async fn take_part(mut args: Participation) -> anyhow::Result<()> {
     }
     let faults = if args.check { args.find_export_faults().await? } else { Vec::new() };
     faults.iter().for_each(|fault| eprintln!("warning: {fault}"));
-    let party = connect(&args).await?;
+    let party = connect(args).await?;
+    do_jobs(&party, args, fault, faults).await?;
+    Ok(party.name().clone())
+}
+
+/// `fault` keeps the table from every job, and `faults` fail a dry run.
+async fn do_jobs(
+    party: &Party,
+    args: &Participation,
+    fault: Option<TableFault>,
+    faults: Vec<String>,
+) -> anyhow::Result<()> {
     let job = match (&args.job, &args.job_title) {
         (Some(text), _) => match text.parse() {
             Ok(job) => job,
             Err(_) => one_job(party.jobs().await?, text)?.job,
         },
-        (None, Some(title)) => auto_join::wait_for_title(&party, title).await?,
-        (None, None) => return auto_join::run(&party, &args).await,
+        (None, Some(title)) => auto_join::wait_for_title(party, title).await?,
+        (None, None) => return auto_join::run(party, args).await,
     };
     if args.check {
-        let findings = check(&party, job, args.source()?).await?;
+        let findings = check(party, job, args.source()?).await?;
         // With --job, released versions only warn.
         return if args.job_title.is_some() { judge_findings(findings, faults) } else { Ok(()) };
     }
     consent::takes_one(&args.store, job)?;
     if let Some(fault) = fault {
-        decline_job(&party, job).await;
+        decline_job(party, job).await;
         bail!(fault.text);
     }
     let data = party
         .bring_input(job.into(), args.source()?)
         .await
         .map_err(|error| explain_late(error, job))?;
-    match work(&party, job, data, &args).await.map_err(|error| explain_late(error, job))? {
+    match work(party, job, data, args).await.map_err(|error| explain_late(error, job))? {
         JobOutcome::Done => Ok(()),
         outcome => Err(PartyError::Ended(outcome).into()),
     }
@@ -651,9 +683,7 @@ async fn until_end(
     }
     let end = run_to_end(party, job, data).await?;
     let outcome = end.outcome().into();
-    let model_time = || args.model.as_ref().and_then(|file| file.metadata().ok()?.modified().ok());
-    let time_before = model_time();
-    let mut new_model = None;
+    let time_before = args.find_model_time();
     match end {
         JobEnd::Rounds { finished, rows, uncounted } => {
             // A job that ended before its first sum has no model.
@@ -662,10 +692,10 @@ async fn until_end(
                     write_model(party, job, &finished, rows.as_deref(), file, args.own_source()?)
                         .await
                 }
-                None => Ok(None),
+                None => Ok(()),
             };
             // The others saw a party like all others. Its owner's scripts must not.
-            new_model = uncounted.map_or(written, |error| Err(error.into()))?;
+            uncounted.map_or(written, |error| Err(error.into()))?;
         }
         JobEnd::Payments(finished, ids) => {
             if let Some(network) = &finished.network {
@@ -709,11 +739,12 @@ async fn until_end(
         }
     }
     // Otherwise the file has kept its model, and the last line has said so.
-    if let Some(file) = args.model.as_ref().filter(|_| !args.json && model_time() != time_before) {
+    let is_new = args.find_model_time() != time_before;
+    if let Some(file) = args.model.as_ref().filter(|_| !args.json && is_new) {
         lines::print_text(&format!("the model is in {}", file.display()));
-    }
-    if let Some((file, joint)) = args.model.as_ref().zip(new_model).filter(|_| !args.joint_only) {
-        adapted::write_beside(party, file, joint, args).await;
+        if args.keep_running {
+            adapted::advise(file);
+        }
     }
     Ok(outcome)
 }
@@ -770,7 +801,7 @@ async fn services(place: ServiceFlags<'_>, how: &StoreOptions) -> anyhow::Result
 }
 
 /// Writes down the model of a job of rounds, or its last mean. Sealed trees get the covers of
-/// `rows` beside them. Returns the model if it is finished and now in `file`.
+/// `rows` beside them.
 async fn write_model(
     party: &Party,
     job: Hex32,
@@ -778,13 +809,13 @@ async fn write_model(
     rows: Option<&RowBlocks>,
     file: &Path,
     source: DataSource,
-) -> anyhow::Result<Option<ModelDocument>> {
+) -> anyhow::Result<()> {
     let manifest = party.manifest(job.into()).await?;
     if manifest.workload.has_reals() {
         if let Some((mean, values)) = party.mean(job.into()).await? {
             keep_result(party, job, &finished.outcome, file, &mean_file(file, &mean, &values))?;
         }
-        return Ok(None);
+        return Ok(());
     }
     let model = party.model_document(job.into(), finished).await?;
     let content = Value::Object(model.document(None)?).to_string();
@@ -812,8 +843,7 @@ async fn write_model(
         );
         party.report(&PartyEvent::DataNote { detail });
     }
-    let is_in_use = finished.outcome == Outcome::Done && place == file;
-    worse.map_or(Ok(is_in_use.then_some(model)), |worse| Err(worse.into()))
+    worse.map_or(Ok(()), |worse| Err(worse.into()))
 }
 
 /// A mean as the file's name asks for it.

@@ -139,7 +139,6 @@ impl MonthArgs {
         party.job_title = Some(self.title().to_owned());
         party.schema = Some(SCHEMA.into());
         party.model = Some(NEW.into());
-        party.joint_only = true;
         party.json |= self.json;
         party.table = self.table.clone().or(party.table);
         if matches.value_source("retry_timeout") == Some(ValueSource::DefaultValue) {

@@ -40,7 +40,7 @@ use super::job::training_flags::TrainingFlags;
 use super::output_file::{OutputArg as _, protect_input};
 use super::remarks::print_remark;
 use super::schema::ColumnFlags;
-use crate::gains::{GainTable, Gains, OtherModel};
+use crate::gains::{GainTable, Gains, OtherModel, describe_adapted};
 
 const NO_PROTECTION: &str =
     "all roles run on one machine, which protects nothing; real banks each run `quorate party`";
@@ -244,14 +244,14 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         }
         let adapted = summary.gains.adapted.as_deref();
         for (bank, gain) in banks.iter_mut().zip(adapted.iter().flat_map(|gains| &gains.banks)) {
-            bank["adapted_comparison"] = json!(gain);
+            bank["adapted_comparison"] = describe_adapted(*gain);
         }
         let (model, report) =
             (args.out.to_string_lossy(), report.as_deref().map(Path::to_string_lossy));
         let TrainingSummary { validation, is_trial, .. } = &summary;
         let mut result = json!({ "model": model, "report": report, "banks": banks, "all_banks": summary.gains.all, "validation": validation, "second_training": is_trial });
         if let Some(adapted) = adapted {
-            result["all_banks_adapted"] = json!(adapted.all);
+            result["all_banks_adapted"] = describe_adapted(adapted.all);
         }
         if args.payments {
             result["accounts_matched"] = json!(summary.matches);

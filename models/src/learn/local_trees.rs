@@ -179,7 +179,8 @@ pub(crate) fn make_own_training(
     let grown = super::boost::trees(state)?.chosen(spec).len() / spec.outputs();
     let trees = u32::try_from(grown.max(1)).unwrap_or(spec.trees);
     let own = BoostSpec { held_out_permille: 0, patience: 0, trees, ..spec.clone() };
-    // A party on its own needs no sealing, and would search all thresholds.
-    let own = if own.is_private() { own.with_exact_defaults() } else { own };
+    // A party's own model does not depend on whether the others have chosen an epsilon.
+    let own = if own.is_private() { own.into_exact().with_sealed_defaults() } else { own };
+    // It needs no sealing, and would search all thresholds.
     Ok(Workload::Boost(if own.is_sealed() { own.into_exact() } else { own }))
 }

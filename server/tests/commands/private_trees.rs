@@ -22,8 +22,8 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
         create(&world, &format!("{TRAIN} --epsilon 4 --data-set y26 --validation-fraction 0.3"));
     train(&mut world, &job);
     let first = read_model(&world, "bank-0");
-    assert_eq!(first["workload"]["boost"]["edition"], 7);
-    assert_eq!(first["history"].as_array().unwrap().len(), 12);
+    assert_eq!(first["workload"]["boost"]["edition"], 9);
+    assert_eq!(first["history"].as_array().unwrap().len(), 8);
     assert_eq!(first["held_out"].as_array().map_or(0, Vec::len), 0);
     for bank in BANKS {
         assert_eq!(read_model(&world, bank)["state"], first["state"]);
@@ -47,13 +47,13 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
     let second = read_model(&world, "bank-0");
     assert_eq!(
         (&second["workload"]["boost"]["trees"], &second["noise"]["data_set"]),
-        (&json!(6), &json!("y26"))
+        (&json!(11), &json!("y26"))
     );
     assert_says(&world.run("card bank-0.json"), &["epsilon 3.000", "for this job alone"]);
     let spent: Value =
         serde_json::from_str(&world.run("party budget --store bank-0 --json")).unwrap();
     let spent = spent.to_string();
-    assert_says(&spent, &["\"rounds\":21", "\"zcdp\":5.1", "\"exact\":null"]);
+    assert_says(&spent, &["\"rounds\":18", "\"zcdp\":5.1", "\"exact\":null"]);
 
     let lavish = world.fail(&format!("job create {TRAIN} --epsilon 9.9 --data-set y26"));
     assert_says(&lavish, &["the budget of data set y26", "nothing was created"]);
@@ -108,7 +108,7 @@ fn train_shows_what_the_noise_costs() {
     let row = |row: usize| format!("{},{}\n", row * 37 % 1000, u8::from(row * 37 % 1000 > 700));
     world.write("t.csv", &format!("amount,fraud\n{}", String::from_iter((0..6000).map(row))));
     let said = run_loudly(&world, "train t.csv --target fraud --epsilon 4 --rounds 2 --depth 2");
-    assert_says(&said, &["AP alone", "AP joint", "AP sealed"]);
+    assert_says(&said, &["AP alone", "AP joint", "AP sealed", "AP adapted"]);
     assert!(!said.contains(FEW_CASES), "{said}");
-    assert_eq!(read_model(&world, "model")["workload"]["boost"]["edition"], 7);
+    assert_eq!(read_model(&world, "model")["workload"]["boost"]["edition"], 9);
 }

@@ -128,11 +128,11 @@ fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
             &format!("id,day,amount,noise,fraud\n{}", String::from_iter((0..1200).map(line))),
         );
     }
-    let (printed, said) = folder.run(&format!("{TABLES} --target fraud --rounds 2 --epsilon 3"), 0);
+    let (printed, said) = folder.run(&format!("{TABLES} --target fraud --rounds 8 --epsilon 3"), 0);
     assert_eq!(printed.lines().count(), 6, "{printed}");
     let place = |words| said.find(words).unwrap_or_else(|| panic!("{words}: {said}"));
     let order =
-        ["plan: 3 banks train 2 private trees", "rows of the rarer class", "training the model"]
+        ["plan: 3 banks train 8 private rules", "rows of the rarer class", "training the model"]
             .map(place);
     assert!(order.is_sorted() && said.matches("warning").count() == 1, "{said}");
     let page = folder.read("model.html");

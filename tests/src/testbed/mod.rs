@@ -243,6 +243,10 @@ impl Testbed {
         self.running[name].signal(signal);
     }
 
+    pub fn find_pid(&self, name: &str) -> u32 {
+        self.running[name].0.id()
+    }
+
     /// Kills a process unless it has already exited.
     pub fn kill(&mut self, name: &str) {
         let mut process = self.running.remove(name).unwrap();

@@ -64,7 +64,9 @@ fn no_bank_is_too_small() {
     for (cases, kept) in [(0, Candidate::Joint), (2, Candidate::Joint), (3, Candidate::Mixed)] {
         let frauds = text.lines().filter(|line| line.ends_with(",1")).take(cases);
         let lines = text.lines().filter(|line| !line.ends_with(",1")).take(30).chain(frauds);
-        let table = lines.map(|line| format!("{line}\n")).collect();
+        let table: String = lines.map(|line| format!("{line}\n")).collect();
+        let (_, measured) = adapt_to(&joint, table.clone(), Some(draw_shared(4, 400))).0.unwrap();
+        assert_eq!(measured.against_own.is_some(), kept == Candidate::Mixed);
         let (model, report) = adapt_to(&joint, table, None).0.unwrap();
         assert_eq!(report.kept, kept);
         assert_eq!(score(&model, &text) == score(&joint, &text), kept == Candidate::Joint);

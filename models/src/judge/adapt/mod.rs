@@ -26,7 +26,7 @@ use std::collections::HashSet;
 use quorate_crypto::merkle::hash_parts;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::workload::{
-    BoostSpec, Column, ColumnKind, ColumnPart, DEFAULT_CODE, Schema, Workload,
+    BoostSpec, Column, ColumnKind, ColumnPart, ColumnRole, DEFAULT_CODE, Schema, Workload,
 };
 
 pub use self::bank_model::BankModel;
@@ -48,9 +48,9 @@ use crate::remark::{OmittedColumn, Remark, RemarkKind};
 use crate::rows::data::{Dataset, UnusableValues};
 use crate::rows::fit::Fitted;
 use crate::rows::units::is_mostly_lost;
-use crate::schema_file::SchemaDocument;
 use crate::schema_file::describe::infer_schema_file;
 use crate::schema_file::inference::infer::Hints;
+use crate::schema_file::{PartySchema, SchemaDocument};
 use crate::table::{ReadOptions, Table, TableOrigin, name_key};
 
 /// The share of a table that judges the candidates.
@@ -316,13 +316,16 @@ impl<'a> Adapter<'a> {
         tell(AdaptEvent::Step("choosing the number of your own trees"));
         let step = self.plan_last_step(self.joint, bank_rows)?;
         let counts = step.choose_counts(bank_rows)?;
+        let has_contest = !own_columns.is_empty() && counts.is_some() && shortage.is_none();
+        // A small bank's model can still be measured on enough later rows.
+        let has_both_classes = [0, 1].iter().all(|class| training.labels.contains(class));
         let mut found = Vec::new();
-        if let Some(counts) = counts.filter(|_| shortage.is_none()) {
+        if let Some(counts) = counts.filter(|_| has_both_classes && has_enough(validation, spec)) {
             let rows = bank_rows.keep(|row| contest.training.binary_search(&row).is_ok());
             let stand_in = self.plan_last_step(joint, bank_rows)?;
             let MixedTrees { own, stacked, mixed } = stand_in.train(&rows, counts)?;
             found.push(measure(Candidate::Joint, trees.clone(), 0)?);
-            if own_columns.is_empty() {
+            if !has_contest {
                 let average = trees.mix(spec, &own, 0.5);
                 found.push(measure(Candidate::Own, own, counts.own)?);
                 found.push(measure(Candidate::Average, average, counts.own)?);
@@ -333,7 +336,6 @@ impl<'a> Adapter<'a> {
             }
             found.push(measure(Candidate::Mixed, mixed, counts.own + counts.top)?);
         }
-        let has_contest = !own_columns.is_empty() && !found.is_empty();
         if !own_columns.is_empty() && !has_contest {
             tell(AdaptEvent::Warning(format!(
                 "your own columns are not used, because the training and the validation rows each need {LEAST_ROWS} of each \
@@ -346,7 +348,9 @@ impl<'a> Adapter<'a> {
         if !has_contest {
             report.kept = counts.map_or(Candidate::Joint, |_| Candidate::Mixed);
             report.reason = counts.map_or(Reason::NoFolds, |_| Reason::Rule);
-            report.against_own = judge_mixed(&compared.found, validation, spec);
+            let judge = |rival| judge_mixed(&compared.found, rival, validation, spec);
+            report.against_own = judge(Candidate::Own);
+            report.against_joint = judge(Candidate::Joint).filter(|_| report.unseen);
         }
         Ok(compared)
     }
@@ -411,10 +415,15 @@ impl<'a> Adapter<'a> {
     }
 }
 
-/// Returns how the mixed model compares with the own trees on the validation `rows`.
-fn judge_mixed(found: &[Measured], rows: &Dataset, spec: &BoostSpec) -> Option<Verdict> {
+/// Returns how the mixed model compares with a `rival` on the validation `rows`.
+fn judge_mixed(
+    found: &[Measured],
+    rival: Candidate,
+    rows: &Dataset,
+    spec: &BoostSpec,
+) -> Option<Verdict> {
     let find = |candidate| found.iter().find(|measured| measured.candidate == candidate);
-    let scores = [find(Candidate::Own)?.scores.clone(), find(Candidate::Mixed)?.scores.clone()];
+    let scores = [find(rival)?.scores.clone(), find(Candidate::Mixed)?.scores.clone()];
     let truths = rows.labels.iter().copied().map(f64::from).collect();
     let weights = spec.schema.find_weight().map(|_| rows.list_weights(&spec.schema).collect());
     Some(PairedScores::new(2, truths, weights, scores).judge()?.verdict)
@@ -460,11 +469,26 @@ fn infer_own_columns(
     declared.retain(|own| {
         categorical.iter().chain(ignored).all(|name| source(name) != source(&own.name))
     });
+    // A weight that follows from the class would give the label away.
+    let PartySchema { columns: all_declared, .. } = input.schema.file.adapted();
+    let is_weight = |name: &String| {
+        let mut weights = all_declared
+            .iter()
+            .filter(|column| matches!(column.role(), Some(ColumnRole::Weight(_))));
+        weights.any(|column| source(&column.name) == source(name))
+    };
     let is_settled = |name: &&String| {
         is_own(name)
             && (input.schema.excludes(name)
+                || is_weight(name)
                 || declared.iter().any(|own| source(&own.name) == source(name)))
     };
+    for name in table.header().iter().filter(|name| is_own(name) && is_weight(name)) {
+        warn(format!(
+            "the joint model was trained without weights, so column {name} is not used and every row counts once; for true \
+             probabilities, adapt on a table that is not sampled"
+        ));
+    }
     let ignored = ignored.iter().chain(table.header().iter().filter(is_settled)).cloned().collect();
     let hints = Hints { categorical: categorical.clone(), ignored };
     let (inferred, report) =

@@ -106,6 +106,9 @@ pub struct AdaptReport {
     /// How the mixed model compares with the own trees, if the rule has chosen it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) against_own: Option<Verdict>,
+    /// The same for the joint model, if that has not seen the rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) against_joint: Option<Verdict>,
     /// How the validation rows were chosen.
     pub(super) rows_chosen: String,
     /// Why the model in use stays.
@@ -138,6 +141,7 @@ impl AdaptReport {
             reason: Reason::LowestLoss,
             own_weight: None,
             against_own: None,
+            against_joint: None,
             rows_chosen: contest.choice.clone(),
             objection: None,
             candidates: found.iter().map(line).collect(),
@@ -212,13 +216,16 @@ impl AdaptReport {
             write!(f, "\n{name:37}")?;
             figures.list().iter().try_for_each(|(_, value)| write!(f, " {value:9.4}"))?;
         }
-        let verdict = self.against_own.map(|verdict| match verdict {
-            Verdict::Better => "better than your own trees, beyond chance",
-            Verdict::WithinChance => "within chance of your own trees",
-            Verdict::Worse => "worse than your own trees, beyond chance",
-        });
-        if let Some(verdict) = verdict {
-            write!(f, "\nIn average precision, the mixed model is {verdict}.")?;
+        for (verdict, rival) in
+            [(self.against_own, Candidate::Own), (self.against_joint, Candidate::Joint)]
+        {
+            let words = match verdict {
+                Some(Verdict::Better) => format!("better than {rival}, beyond chance"),
+                Some(Verdict::WithinChance) => format!("within chance of {rival}"),
+                Some(Verdict::Worse) => format!("worse than {rival}, beyond chance"),
+                None => continue,
+            };
+            write!(f, "\nIn average precision, the mixed model is {words}.")?;
         }
         writeln!(f)
     }
@@ -231,7 +238,8 @@ impl AdaptReport {
         match self.reason {
             Reason::Rule => write!(
                 f,
-                "Kept: {kept}, which weigh {:.0} %. These figures do not decide, because your rows can lack other banks' kinds of cases.",
+                "Kept: {kept}, which weigh {:.0} %. A fixed rule mixes them, whatever these figures are. Choose its threshold anew, because it scores \
+                 other banks' kinds of cases lower than the joint model does.",
                 100.0 * self.own_weight.unwrap_or_default()
             ),
             Reason::NoFolds => write!(f, "Kept: {kept}, because {NO_FOLDS}."),
@@ -259,7 +267,7 @@ impl fmt::Display for AdaptReport {
         if self.find_figures(Candidate::Old).is_some() {
             write!(
                 f,
-                "\nThe model in use lacks the newest rows, so it stays only if that one is clearly worse."
+                "\nThe model in use lacks the newest rows, so it stays only if the new one is clearly worse."
             )?;
         }
         Ok(())

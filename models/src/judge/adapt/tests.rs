@@ -1,7 +1,7 @@
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use quorate_protocols::workload::{ColumnRole, DEFAULT_CODE, RealTarget};
+use quorate_protocols::workload::{ColumnRole, DEFAULT_CODE, RealTarget, WeightBounds};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
@@ -180,6 +180,27 @@ fn later_rows_judge_and_the_schema_file_decides_the_own_columns() {
     assert_eq!(report.rows_chosen, "dated from 2026-05-22, of new customers");
     assert_eq!(report.own_columns, ["branch", "device"]);
     assert_eq!(model.schema().unwrap().category("branch").unwrap().1.as_ref(), ["0", "1"]);
+}
+
+#[test]
+fn a_declared_weight_is_no_input() {
+    let joint = train_joint(|spec| spec).into();
+    let weigh = |line: &str| match line.rsplit_once(',').unwrap().1 {
+        "fraud" => format!("w,{line}\n"),
+        label => format!("{},{line}\n", if label == "1" { 1 } else { 10 }),
+    };
+    let mut schema = SchemaDocument::default();
+    let kind = ColumnKind::Role(ColumnRole::Weight(WeightBounds::new(10.0, Some(1.0))));
+    schema.file.columns.push(Column { name: "w".into(), kind });
+    let input = AdaptInput {
+        table: origin(payments(1, 600).lines().map(weigh).collect()),
+        validation: None,
+        options: ReadOptions::default(),
+        schema,
+        hints: Hints::default(),
+        kept: Vec::new(),
+    };
+    assert_eq!(adapt(&joint, &input, &mut drop).unwrap().1.own_columns, ["device"]);
 }
 
 #[test]
