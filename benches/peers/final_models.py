@@ -58,7 +58,9 @@ def tune_lightgbm(rows: pd.DataFrame, later: pd.DataFrame, target: str) -> float
     whole = whole.astype(dict.fromkeys(whole.select_dtypes(exclude="number"), "category"))
     inputs = whole.iloc[: len(rows)]
     labels = rows[target].to_numpy()
-    training, validation = train_test_split(np.arange(len(rows)), test_size=0.2, random_state=0, stratify=labels)
+    training, validation = train_test_split(
+        np.arange(len(rows)), test_size=0.2, random_state=0, stratify=labels
+    )
     trials = []
     for leaves, least_rows, penalty in GRID:
         settings = {
@@ -75,7 +77,9 @@ def tune_lightgbm(rows: pd.DataFrame, later: pd.DataFrame, target: str) -> float
         unseen = seen.create_valid(inputs.iloc[validation], labels[validation])
         stopping = lightgbm.early_stopping(30, verbose=False)
         model = lightgbm.train(settings, seen, 1000, valid_sets=[unseen], callbacks=[stopping])
-        trials.append((model.best_score["valid_0"]["binary_logloss"], model.best_iteration, settings))
+        trials.append(
+            (model.best_score["valid_0"]["binary_logloss"], model.best_iteration, settings)
+        )
     _, trees, best = min(trials, key=lambda trial: trial[0])
     model = lightgbm.train(best, lightgbm.Dataset(inputs, labels), trees)
     return float(average_precision_score(later[target], model.predict(whole.iloc[len(rows) :])))
@@ -83,7 +87,9 @@ def tune_lightgbm(rows: pd.DataFrame, later: pd.DataFrame, target: str) -> float
 
 def run_json(program: Path, folder: str, *words: str) -> dict[str, list[dict[str, float]]]:
     """Returns the JSON that a command prints."""
-    done = subprocess.run([program, *words, "--json"], cwd=folder, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [program, *words, "--json"], cwd=folder, capture_output=True, text=True, check=False
+    )
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(words)}: {done.stderr}")
     return dict(json.loads(done.stdout))
@@ -100,7 +106,16 @@ def measure(program: Path, task: Task, runs: int) -> dict[str, float]:
             Path(folder, "model.json").write_text(train(program, task, *FLAGS[kind]).model)
             headings = {"joint": kind, "own": "alone", "mixed": f"{kind}, adapted"}
             for file in files:
-                report = run_json(program, folder, "model", "adapt", "model.json", file, "--validation", "later.csv")
+                report = run_json(
+                    program,
+                    folder,
+                    "model",
+                    "adapt",
+                    "model.json",
+                    file,
+                    "--validation",
+                    "later.csv",
+                )
                 for line in report["candidates"]:
                     if heading := headings.get(str(line["name"])):
                         found[heading].append(line["average_precision"])
@@ -111,7 +126,9 @@ def measure(program: Path, task: Task, runs: int) -> dict[str, float]:
 
 def main() -> None:
     """Prints a line for each table."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
+    )
     parser.add_argument("program", type=Path)
     parser.add_argument("--runs", type=int, default=5, help="trainings of each kind on each table")
     parser.add_argument("--only", default="", help="tables whose name has this text")

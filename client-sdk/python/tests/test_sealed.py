@@ -72,13 +72,15 @@ def test_one_authority_gives_exact_trees_unless_sealing_is_demanded():
         assert failure.value.code == "BAD_MANIFEST"
 
 
-def test_epsilon_gives_private_trees_that_continue():
+def test_epsilon_gives_private_rules_that_continue_and_a_file_keeps_its_trees(tmp_path):
     spec = quorate.Boost(SCHEMA, trees=2, depth=2, epsilon=4, data_set="year", parties=3)
     with quorate.local(parties=3) as q:
         model, trees, said = train(q, spec)
-        assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (7, 0.24, 1.0, [])
+        assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (9, 0.4, 1.0, [])
         model, trees, _ = train(q, quorate.Continue(model, epsilon=1, parties=3))
-        assert (trees["trees"], model.document["noise"]["data_set"]) == (5, "year")
+        assert (trees["trees"], model.document["noise"]["data_set"]) == (10, "year")
+        privacy = 'format = 2\nprivacy = { data_set = "file", epsilon = 1.0 }'
+        assert train(q, write_file(tmp_path / "job.toml", privacy))[1]["edition"] == 7
         _, trees, [note] = train(q, replace(spec, options={"splits": "best"}))
         assert (trees["edition"], note.endswith("remove splits")) == (2, True)
 

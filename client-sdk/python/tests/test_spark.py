@@ -110,6 +110,21 @@ def test_failing_tasks_and_a_changing_table_give_the_results_of_one_frame(
         model.scores(frame)
 
 
+@pytest.mark.filterwarnings("ignore")
+def test_private_rules_learn_from_the_rows_on_spark(spark, tmp_path, monkeypatch):
+    # Only the bank on Spark has the channel "post", in which every payment is a fraud.
+    posted = BANKS[0].assign(channel="post", fraud=1).head(600)
+    rows = pd.concat([BANKS[0], posted]).drop(columns="booked")
+    monkeypatch.setattr(_spark, "SHARD_CELLS", 3 * 1000)
+    schema = quorate.Schema.infer(rows, "fraud")
+    rules = quorate.Boost(schema, trees=8, depth=2, parties=3, epsilon=9)
+    with quorate.local(parties=3) as q:
+        model = run(q, rules, "fit", spark.createDataFrame(rows), work=tmp_path / "work")
+    assert model.document["workload"]["boost"]["edition"] == 9
+    scores = model.scores({"amount": [1.0, 1.0], "channel": ["post", "web"]})[:, 1]
+    assert (scores > 0.5).tolist() == [True, False]
+
+
 def test_a_checkpoint_folder_without_a_scheme_is_on_the_file_system_of_the_cluster(spark, tmp_path):
     def choose(folder, **jvm):
         return _spark._choose_work(

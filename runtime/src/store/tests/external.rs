@@ -248,7 +248,9 @@ async fn what_cannot_be_used_is_named_with_what_to_look_at() {
         how
     };
     let refused = async |how: StoreOptions| {
-        Store::open_with(&place.dir.path().join("x"), &how).await.err().unwrap().to_string()
+        // A process that another test starts can hold a copy of the previous attempt's lock.
+        let folder = tempfile::tempdir().unwrap();
+        Store::open_with(&folder.path().join("x"), &how).await.err().unwrap().to_string()
     };
     let nobody = how(|places| places.database = "postgres://me:secret@127.0.0.1:1/x".into());
     let said = refused(nobody).await;

@@ -142,6 +142,17 @@ fn a_starting_model_with_a_false_mark_is_rejected() {
     assert!(Workload::Next(Box::new(next)).check().is_err());
 }
 
+/// Roles of different releases must draw the same candidates and compute the same values.
+#[test]
+fn the_rules_of_edition_9_never_change() {
+    let (plain, data) = read_credit_with_gaps();
+    let state = PrivateJob::new(BoostSpec { trees: 12, ..plain }, 4.0, 0.1).train(&data, |_| {});
+    assert_eq!(
+        state.hash().to_string(),
+        "9aadde292376eaa3da819d37871cd8819d5fc921c3509848ebb5db9c83955fac"
+    );
+}
+
 #[test]
 fn rules_find_a_narrow_band_with_intervals() {
     let data = make_rows(30_000, 2, |row| u32::from((0.48..0.54).contains(&row[0])));
