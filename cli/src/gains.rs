@@ -19,7 +19,7 @@ pub(crate) struct Gains {
     pub(crate) banks: Vec<Option<Gain>>,
     pub(crate) all: Option<Gain>,
     /// The same for each bank's adapted model in place of the joint one.
-    pub(crate) adapted: Option<Box<Gains>>,
+    pub(crate) adapted: Option<Box<Self>>,
 }
 
 /// Returns the gain of an adapted model as JSON, with its figures under the key `adapted`.
