@@ -2,7 +2,6 @@
 
 use quorate_client::internal::{BankScores, Gain, GainFigures, PairedScores, Verdict};
 use quorate_client::learn::compare::JointAndOwn;
-use quorate_protocols::workload::Workload;
 use serde_json::{Value, json};
 
 /// Stands for a figure that too few rows support.
@@ -31,14 +30,6 @@ pub(crate) fn describe_adapted(gain: Option<Gain>) -> Value {
         keys.insert("adapted".to_owned(), figures);
     }
     value
-}
-
-/// Returns how a job has chosen the rows that it holds out, in words that follow "rows".
-pub(crate) fn describe_held_out(workload: &Workload) -> &'static str {
-    match workload {
-        Workload::Boost(spec) if spec.validates_by_date() => "with the newest dates",
-        _ => "drawn at random",
-    }
 }
 
 impl Gains {

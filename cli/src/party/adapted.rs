@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use quorate_client::internal::{BankModel, read_table, replace_private_file};
+use quorate_client::internal::{BankModel, Trial, read_table, replace_private_file};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::PartyEvent;
 use quorate_client::ports::compute;
 use serde_json::json;
 
 use super::{Participation, lines};
-use crate::gains::{GainTable, Gains, describe_adapted, describe_held_out};
+use crate::gains::{GainTable, Gains, describe_adapted};
 
 /// Returns the model in a file, if a last step follows it.
 fn read_joint(file: &Path) -> Option<ModelDocument> {
@@ -77,7 +77,7 @@ async fn adapt(joint: ModelDocument, place: &Path, args: &Participation) -> anyh
         Ok(Ending {
             unchanged_because,
             gains: scores.map(|scores| Gains::judge_adapted(vec![scores])),
-            choice: describe_held_out(&joint.workload),
+            choice: Trial::describe_held_out(&joint.workload),
         })
     };
     compute(work).await?

@@ -14,7 +14,7 @@ use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, name_table, tell_remarks};
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary};
-use crate::gains::{Gains, describe_held_out};
+use crate::gains::Gains;
 
 /// Rows of the rarer class below which even a model without noise is mostly chance.
 const FEW_CASES: usize = 50;
@@ -115,7 +115,7 @@ pub(super) async fn run(
         if !trial.is_needed() {
             let gains = Gains::judge_adapted(trial.compare_trained(&state)?);
             let choices =
-                vec![describe_held_out(&trial.job.workload).to_owned(); trial.banks.len()];
+                vec![Trial::describe_held_out(&trial.job.workload).to_owned(); trial.banks.len()];
             return Ok(TrainingSummary {
                 gains,
                 validation,

@@ -132,6 +132,15 @@ impl Trial {
         matches!(&job.workload, Workload::Boost(spec) if spec.validates_by_date())
     }
 
+    /// Returns how a job chooses the rows that it holds out, in words that follow "rows".
+    #[must_use]
+    pub fn describe_held_out(workload: &Workload) -> &'static str {
+        match workload {
+            Workload::Boost(spec) if spec.validates_by_date() => "with the newest dates",
+            _ => "drawn at random",
+        }
+    }
+
     /// Returns the job's model in words.
     #[must_use]
     pub fn describe_model(&self) -> String {
