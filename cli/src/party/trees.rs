@@ -5,6 +5,7 @@ use quorate_client::internal::RowScores;
 use quorate_client::party::{Party, VerticalTreesFinished};
 use quorate_client::table::Table;
 use quorate_client::vertical::part::outputs;
+use quorate_client::vertical::trees::OTHERS;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 
@@ -21,8 +22,10 @@ pub(super) async fn write_results(
         return Ok(());
     }
     if let Some(file) = &args.scores {
-        let values = finished.scores.iter().map(|score| vec![*score]);
-        write(file, to_csv((spec, table), &outputs(spec), finished.scored.iter().zip(values))?)?;
+        let scores = finished.scored.iter().zip(&finished.scores).zip(&finished.others);
+        let lines =
+            scores.map(|((row, score), others)| (row, vec![*score], vec![others.to_string()]));
+        write(file, write_lines((spec, table), (&outputs(spec), &[OTHERS]), lines)?)?;
     }
     if let Some(file) = &args.reasons {
         let mut reasons = finished.reasons(table)?;
@@ -39,27 +42,30 @@ pub(super) async fn write_results(
     erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await
 }
 
-/// Returns the scores of a linear job. With a last model, each line also has a note and the plain score.
+/// Returns the scores of a linear job. With a last model, each line also has a note, the plain score and the others' score.
 pub(super) fn to_linear_csv(
     (spec, table): (&VerticalSpec, &Table),
     scores: &RowScores,
 ) -> anyhow::Result<String> {
-    let Some(linear) = &scores.linear else {
+    let Some((linear, others)) = scores.linear.as_ref().zip(scores.others.as_ref()) else {
         return to_csv(
             (spec, table),
             &outputs(spec),
             scores.joint.iter().map(|(row, values)| (row, values.clone())),
         );
     };
-    let joint = scores.joint.iter().zip(linear).map(|((row, values), plain)| {
-        (row, values.clone(), vec![String::new(), plain.to_string()])
-    });
-    let note = || vec!["alone: another party lacks this identifier".to_owned(), String::new()];
+    let joint =
+        scores.joint.iter().zip(linear).zip(others).map(|(((row, values), plain), others)| {
+            (row, values.clone(), vec![String::new(), plain.to_string(), others.to_string()])
+        });
+    let note = || {
+        vec!["alone: another party lacks this identifier".to_owned(), String::new(), String::new()]
+    };
     let mut rows = Vec::from_iter(
         joint.chain(scores.alone.iter().map(|(row, score)| (row, vec![*score], note()))),
     );
     rows.sort_by_key(|(row, ..)| **row);
-    write_lines((spec, table), (&outputs(spec), &["note", "linear"]), rows.into_iter())
+    write_lines((spec, table), (&outputs(spec), &["note", "linear", OTHERS]), rows.into_iter())
 }
 
 /// Returns one line for each row: its number in the party's file, from 1, its values, and its identifiers.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use quorate_protocols::workload::{TargetKind, VerticalModel, VerticalSpec};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::joined::hide_people;
 use super::linear_part::{LinearPart, OthersScores};
@@ -75,6 +76,17 @@ impl LinearEnding {
         Ok(Self { last, range, alone: LastModel::train_alone(table, spec, &all)? })
     }
 
+    /// Returns the label holder's model file with the last model, which scores known customers without a job.
+    ///
+    /// # Errors
+    /// [`LearnError::State`] if the file is damaged.
+    pub fn add_to_document(&self, document: &str) -> Result<String, LearnError> {
+        let mut keys: Map<String, Value> =
+            serde_json::from_str(document).map_err(|_| LearnError::State)?;
+        keys.insert("last_model".to_owned(), self.last.to_xgboost()?);
+        Ok(Value::Object(keys).to_string())
+    }
+
     pub(super) fn score(
         &self,
         part: &LinearPart,
@@ -97,6 +109,8 @@ pub struct RowScores {
     pub joint: Vec<(usize, Vec<f64>)>,
     /// With a last model, the plain score of each of these rows.
     pub linear: Option<Vec<f64>>,
+    /// With a last model, the other parties' summed score of each of these rows, as that model takes it.
+    pub others: Option<Vec<f64>>,
     /// With a last model, the other readable rows, with the score of the label holder's own trees.
     pub alone: Vec<(usize, f64)>,
 }
@@ -131,6 +145,7 @@ impl RowScores {
             .map(|alone| alone.score_alone(table, columns, &lone))
             .transpose()?;
         let alone = lone.into_iter().zip(scores.unwrap_or_default()).collect();
-        Ok(Self { joint, linear: Some(plain.concat()), alone })
+        let (_, others) = rescale(&new, ending.range);
+        Ok(Self { joint, linear: Some(plain.concat()), others: Some(others), alone })
     }
 }

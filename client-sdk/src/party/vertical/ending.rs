@@ -44,7 +44,11 @@ pub(in crate::party) async fn score_rows(
         let ending =
             if trains { Some(LinearEnding::train(&part, &table, &labelled)?) } else { stored };
         let scores = RowScores::new(&part, ending.as_ref(), (&table, &spec), new)?;
-        Ok((part.document, scores, ending.filter(|_| trains)))
+        let document = match &ending {
+            Some(ending) => ending.add_to_document(&part.document)?,
+            None => part.document,
+        };
+        Ok((document, scores, ending.filter(|_| trains)))
     };
     let (document, scores, trained) = off_thread(work).await?.map_err(learn)?;
     if let Some(ending) = trained {

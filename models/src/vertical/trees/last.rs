@@ -325,7 +325,7 @@ impl LastModel {
         Ok(TreeReasons { features: self.trees.features(), rows })
     }
 
-    pub(super) fn to_xgboost(&self) -> Result<Value, LearnError> {
+    pub(in crate::vertical) fn to_xgboost(&self) -> Result<Value, LearnError> {
         self.trees.to_xgboost()
     }
 }
