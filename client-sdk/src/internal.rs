@@ -9,9 +9,10 @@ pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::use_clipped_steps;
 pub use quorate_models::internal::{
-    AccountMatches, ForestSeeds, PaymentFile, PaymentRating, PaymentRules, PaymentScore,
+    AccountMatches, CellRule, ForestSeeds, PaymentFile, PaymentRating, PaymentRules, PaymentScore,
     PaymentsModel, PaymentsRequest, PaymentsSource, PaymentsTraining, RequestedAccounts,
-    count_unscored, find_count_sigma, pair_scores, plan_in_clear, plan_payments, score_held_out,
+    count_unscored, find_count_sigma, pair_scores, plan_in_clear, plan_payments, plan_scoring,
+    score_held_out,
 };
 pub use quorate_models::internal::{AdaptEvent, AdaptInput, ChosenModel, MonthlyModels, adapt};
 pub use quorate_models::internal::{

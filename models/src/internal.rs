@@ -3,7 +3,7 @@
 
 pub use crate::invented_banks::{InventedTable, invent_tables};
 pub use crate::job::draft::JobDraft;
-pub use crate::job::payments::{PaymentsRequest, plan_payments};
+pub use crate::job::payments::{PaymentsRequest, plan_payments, plan_scoring};
 pub use crate::job::resolve::Services;
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
@@ -23,6 +23,7 @@ pub use crate::learn::presets::use_clipped_steps;
 pub use crate::learn::reasons::rank_columns;
 pub use crate::learn::shard_answers::answer_request;
 pub use crate::legacy::request::{to_request, to_sparse_request};
+pub use crate::payments::account_rows::CellRule;
 pub use crate::payments::file::{PaymentFile, PaymentScore, count_unscored, pair_scores};
 pub use crate::payments::kept_model::{PaymentRating, PaymentsModel, spread_classes};
 pub use crate::payments::matches::{AccountMatches, RequestedAccounts};

@@ -14,7 +14,7 @@ pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
 pub use crate::pv4fad::bank::counts::count_in_clear;
 pub use crate::pv4fad::charges::{ChargeRequest, VersionCharged};
 pub use crate::pv4fad::counting::{PAYEE_ROWS, RowLimit};
-pub use crate::pv4fad::forest::lifts::{find_lifts, lift_score};
+pub use crate::pv4fad::forest::lifts::lift_score;
 pub use crate::pv4fad::ledger::{ForestLedger, ForestRetired};
 #[cfg(feature = "testkit")]
 pub use crate::test_switches::allow_weak_parameters;

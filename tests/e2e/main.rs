@@ -24,6 +24,7 @@ mod judged;
 #[path = "../replay/libc.rs"]
 mod libc;
 mod named;
+mod payment_scorer;
 mod payments;
 mod redaction;
 mod restart;

@@ -28,13 +28,13 @@ use crate::harness::{Deployment, HttpAnswer, PATIENCE, name, until};
 use crate::sight::{bytes_under, holds, tapped};
 
 /// Generated payments with their banks' accounts.
-struct PaymentsData {
-    payments: Vec<Payment>,
-    accounts: BTreeMap<Name, Vec<AccountRow>>,
+pub(crate) struct PaymentsData {
+    pub(crate) payments: Vec<Payment>,
+    pub(crate) accounts: BTreeMap<Name, Vec<AccountRow>>,
 }
 
 impl PaymentsData {
-    fn new(banks: u32, rows: u64) -> Result<Self> {
+    pub(crate) fn new(banks: u32, rows: u64) -> Result<Self> {
         let source =
             SyntheticPayments::new(PaymentsSpec { rows, banks, seed: 3, anomaly_rate: 0.1 })?;
         let accounts = source.banks().map(|(bank, rows)| Ok((bank_name(&bank)?, rows)));
@@ -47,7 +47,7 @@ impl PaymentsData {
         self.accounts.iter().map(|(bank, rows)| (bank.clone(), AccountBook::new(rows))).collect()
     }
 
-    fn spec(&self) -> PaymentsJobSpec {
+    pub(crate) fn spec(&self) -> PaymentsJobSpec {
         PaymentsJobSpec {
             network: name("network"),
             banks: self.accounts.keys().cloned().collect(),
@@ -68,7 +68,7 @@ impl PaymentsData {
         }
     }
 
-    fn job(&self, spec: PaymentsJobSpec) -> JobSpec {
+    pub(crate) fn job(&self, spec: PaymentsJobSpec) -> JobSpec {
         let parties = u32::try_from(self.accounts.len()).unwrap() + 1;
         JobSpec { quorum: 3, ..JobSpec::of_workload("payments", parties, Workload::Payments(spec)) }
     }
@@ -365,7 +365,12 @@ impl PaymentsData {
     }
 
     /// Runs a job with the first `banks` banks until all have ended.
-    async fn run(&self, world: &Deployment, job: Hash, banks: usize) -> Result<NetworkFinished> {
+    pub(crate) async fn run(
+        &self,
+        world: &Deployment,
+        job: Hash,
+        banks: usize,
+    ) -> Result<NetworkFinished> {
         let (network, banks) = self.start_all(world, job, banks).await?;
         let finished = ended(network).await?;
         for bank in banks {

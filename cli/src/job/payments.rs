@@ -2,8 +2,10 @@
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use quorate_client::api::{JobSpec, ThresholdTable};
-use quorate_client::internal::{PaymentsRequest, Remark, choose_quorum, plan_payments};
+use quorate_client::api::JobSpec;
+use quorate_client::internal::{
+    PaymentsRequest, Remark, choose_quorum, plan_payments, plan_scoring,
+};
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
@@ -122,15 +124,7 @@ impl PaymentsFlags {
             (None, Some(_)) => bail!("the forest's limits bound this job; remove --max-rows"),
             (_, None) => {}
         }
-        let parties = u32::try_from(spec.banks.len() + 1)?;
         let title = settings.title(&format!("payments with the forest {:.12}", forest.to_string()));
-        let threshold = before.threshold.map(|holding| holding.threshold);
-        Ok(JobSpec {
-            quorum: before.quorum,
-            k_min: before.k_min,
-            colluders: before.colluders,
-            threshold: Some(ThresholdTable { holders: None, threshold }),
-            ..JobSpec::of_workload(&title, parties, Workload::Payments(spec))
-        })
+        Ok(plan_scoring(&title, before, spec))
     }
 }

@@ -592,7 +592,7 @@ async fn connect(args: &Participation) -> anyhow::Result<Party> {
 async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<Vec<TableFinding>> {
     let manifest = party.manifest(job.into()).await?;
     party.may_join(&manifest).await?;
-    party.warn_of_exact_trees(&manifest);
+    party.warn_of_leaks(&manifest);
     if manifest.is_sealed() {
         let authorities = manifest.authorities.iter().map(|key| &key.name);
         eprintln!(

@@ -4,7 +4,9 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{PaymentRules, PaymentsModel, pair_scores, score_held_out};
+use quorate_client::internal::{
+    PaymentRules, PaymentsModel, RemarkLevel, pair_scores, score_held_out,
+};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::read_text;
@@ -100,7 +102,12 @@ pub(super) async fn train(
         .zip(&results)
         .filter_map(|(bank, own)| Some((bank.name.clone(), own.matches?)));
     let matches = matches.collect();
-    tell_remarks(&parties, results.into_iter().map(|result| result.warnings));
+    let mut remarks = Vec::from_iter(results.into_iter().map(|result| result.warnings));
+    // A bank's only note says what the network can read, but this user has all tables.
+    remarks
+        .iter_mut()
+        .for_each(|remarks| remarks.retain(|remark| remark.level != RemarkLevel::Note));
+    tell_remarks(&parties, remarks);
     model.schemas = schemas.into_iter().flatten().collect();
     write(&args.out, model.to_json().to_string().as_bytes())?;
 

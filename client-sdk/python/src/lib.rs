@@ -6,6 +6,7 @@ mod errors;
 mod frames;
 mod own_rows;
 mod party;
+mod payment_scorer;
 mod rounds;
 mod scoring;
 mod service;
@@ -40,6 +41,8 @@ mod _core {
     use super::own_rows::{check_rows, exposed_rows};
     #[pymodule_export]
     use super::party::PyParty;
+    #[pymodule_export]
+    use super::payment_scorer::PyPaymentScorer;
     #[pymodule_export]
     use super::rounds::PyRounds;
     #[pymodule_export]

@@ -25,6 +25,7 @@ use serde_json::{Value, json};
 
 use crate::errors::{misused, of_any, of_party};
 use crate::frames::Frame;
+use crate::payment_scorer::PyPaymentScorer;
 use crate::rounds::PyRounds;
 use crate::shards::PyShards;
 use crate::waiting::WaitCanceller;
@@ -222,6 +223,23 @@ impl PyParty {
         Ok(PyRounds::new(rounds, self.waits.clone()))
     }
 
+    /// Opens a scorer for the payments model of a training.
+    #[pyo3(signature = (job, token=None, schema=None))]
+    fn scorer(
+        &self,
+        py: Python<'_>,
+        job: &str,
+        token: Option<&str>,
+        schema: Option<PathBuf>,
+    ) -> PyResult<PyPaymentScorer> {
+        let job = Self::job(py, job)?;
+        let schema = crate::scoring::read_schema(py, schema)?;
+        let schema = schema.to_payments().map_err(|error| misused(py, error))?;
+        let scorer = self.waits.wait(py, self.party.scorer(job.into(), token))?;
+        let scorer = scorer.map_err(|error| of_party(py, &error))?;
+        Ok(PyPaymentScorer::new(scorer, schema, self.waits.clone()))
+    }
+
     /// Takes part in a job over tables until it ends, and returns what it left here, as JSON. With `shards`, the frame is their sample.
     #[pyo3(signature = (job, frame, schema=None, lose=None, score=None, reasons=false, shards=None))]
     #[allow(clippy::too_many_arguments, reason = "the keyword arguments of a Python method")]
@@ -303,12 +321,12 @@ async fn take_part(
             let reasons = with_reasons.then(|| finished.reasons(&table)).transpose()?;
             let reasons = reasons.map(|own| json!({ "rows": finished.scored, "features": own.features, "values": own.rows }));
             party.erase_rows(job.into(), &finished.outcome).await?;
-            json!({ "model": model, "scores": scores, "reasons": reasons })
+            json!({ "model": model, "scores": scores, "others": finished.others, "reasons": reasons })
         }
         JobEnd::Linear(LinearEnd { finished, document, scores }, ..) => {
             let model: Value = serde_json::from_str(&document)?;
             party.erase_rows(job.into(), &finished.outcome).await?;
-            json!({ "model": model, "scores": scores.joint, "linear": scores.linear, "alone": scores.alone })
+            json!({ "model": model, "scores": scores.joint, "linear": scores.linear, "others": scores.others, "alone": scores.alone })
         }
         JobEnd::Forest(end) => {
             party.erase_rows(job.into(), &end.outcome).await?;

@@ -1,10 +1,14 @@
 """A payments forest that scores later payments."""
 
+import subprocess
+from contextlib import contextmanager
+
 import numpy as np
 import pandas as pd
 import pytest
 
 import quorate_client as quorate
+from quorate_client import binary
 
 pytestmark = pytest.mark.filterwarnings("ignore")
 BANKS = ["alpha", "beta", "gamma"]
@@ -48,3 +52,62 @@ def test_two_calls_score_later_payments_with_the_current_flags(tmp_path):
     assert list(scores.values[:3].round()) == [0, 1, 0] and np.isnan(scores.values[3])
     assert scores.ids == ["m0", "m1", "m2", "m3"]
     assert scores.notes[:3] == [""] * 3 and "is not a bank of the job" in scores.notes[3]
+
+
+@contextmanager
+def run_banks(q, folder, accounts):
+    """Runs the banks as the manual says."""
+    running = []
+    try:
+        for bank, table in accounts.items():
+            table.to_csv(folder / f"{bank}.csv", index=False)
+            line = f"party --name {bank} --store {bank} --data {bank}.csv --auto-join --keep-running --jobs 2"
+            line += f" --aggregator {q.aggregator_url} --authority {q.authority_urls[0]}"
+            with (folder / f"{bank}.log").open("w") as log:
+                command = [binary.path(), *line.split()]
+                running.append(subprocess.Popen(command, cwd=folder, stdout=log, stderr=log))
+        yield
+    finally:
+        for process in running:
+            process.terminate()
+            process.wait()
+
+
+def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
+    payees, suspended = np.random.default_rng(1).integers(0, 30, 300), [7, 17, 27]
+    past = make_payments(payees).assign(label=np.isin(payees, suspended).astype(int))
+    new = make_payments([7, 8, 9, 10, 17]).assign(
+        timestamp=[f"2026-04-01T1{hour}:00:00Z" for hour in range(5)],
+        settlement_date="2026-04-01",
+        sender_bank=["alpha", "beta", "delta", "alpha", "beta"],
+        beneficiary_name=["Firm 7", "Firm 8", "Firm 9", "", "Firm 17"],
+    )
+    with quorate.local(["network"], authorities=1) as q:
+        (network,) = q.parties
+        create = ["job", "create", "--aggregator", q.aggregator_url]
+        with run_banks(q, tmp_path, make_accounts(suspended)):
+            flags = ["--payments", "network", *BANKS, "--exact", "--rounds", "3"]
+            training = network.open(binary.run(*create, *flags).strip())
+            training.payments(payments=past)
+            scoring = binary.run(*create, "--predict", training.id).strip()
+            file = network.open(scoring).payments(payments=new)
+
+            # As after `--retain`.
+            binary.run("job", "delete", training.id, "--aggregator", q.aggregator_url)
+            with quorate.Job(network._open.core, training.id).scorer() as scorer:
+                for row in range(len(new)):
+                    until_now = new[: row + 1].assign(history_only=[1] * row + [0])
+                    lines = scorer.score(until_now, timeout=600)
+                    np.testing.assert_array_equal(lines.values[row], file.values[row])
+                    np.testing.assert_array_equal(lines.alone[row], file.alone[row])
+                    assert (lines.ids[row], lines.notes[row]) == (file.ids[row], file.notes[row])
+                assert "is not a bank of the job" in scorer.score(new[2:3]).notes[0]
+                assert not np.isnan(scorer.score(new[3:4], timeout=600).values[0])
+                late = scorer.score(new[:1], timeout=0)
+                assert np.isnan(late.values[0]) and late.alone[0] == file.alone[0]
+                assert late.notes[0].startswith("the timeout passed")
+            with pytest.raises(quorate.Error, match="the scorer is closed"):
+                scorer.score(new)
+    assert np.isnan(file.values).tolist() == [False, False, True, False, False]
+    said = (tmp_path / "alpha.log").read_text()
+    assert said.count("can read the severity") == 1 and "quorate-tfhe" in said

@@ -177,6 +177,7 @@ impl PartySettings {
             replayable: config.replayable,
             events,
             extends: AtomicBool::new(true),
+            knows_of_queries: AtomicBool::new(false),
             tag_keys: TagKeys::default(),
             cosigner: PartyCosigner::default(),
             running: RunningJobs::default(),

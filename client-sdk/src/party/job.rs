@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
+use quorate_crypto::merkle::Hash;
 use quorate_crypto::tag::TagKey;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::machine::Bug;
@@ -14,7 +15,7 @@ use quorate_protocols::stored::Record;
 
 use super::admission::AdmittedJob;
 use super::calls::CallReply;
-use super::records::{BULK, GARBAGE, RESULT, sum_space};
+use super::records::{BULK, GARBAGE, MACHINE, RESULT, sum_space};
 use super::{PartyCore, PartyError};
 use crate::api::{Hex32, key_mark};
 use crate::backoff::Backoff;
@@ -43,6 +44,14 @@ pub(super) struct JoinedJob<'a> {
     pub(super) backoff: Backoff,
     /// The last vectors that were stored.
     pub(super) recent: Vec<Blob>,
+}
+
+impl PartyCore {
+    /// Returns the stored manifest of a job of rounds or payments that this party has joined.
+    pub(super) async fn find_joined(&self, job: Hash) -> Result<Option<Manifest>, PartyError> {
+        let machine = Host::<PartyJob>::load(&self.store, MACHINE, &job.to_string()).await?;
+        Ok(machine.map(|machine| machine.manifest().clone()))
+    }
 }
 
 impl<'a> JoinedJob<'a> {

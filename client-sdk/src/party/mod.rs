@@ -84,7 +84,9 @@ pub use error::PartyError;
 pub use event::{Events, PartyEvent};
 pub use log_records::{read_bank_records, read_log_policy};
 pub use outcome::{Finished, SumResult};
+pub use payments::scorer::PaymentScorer;
 pub use payments::{NetworkFinished, NetworkTask, PaymentsFinished, PaymentsPart};
+pub use quorate_models::internal::PaymentScore;
 pub(crate) use records::MACHINE;
 pub use rounds::{Mean, Rounds};
 pub use state::{DEFAULT_DATA_SET, Party};
@@ -360,7 +362,13 @@ impl Party {
     /// # Errors
     /// [`PartyError::Call`].
     pub async fn workload(&self, job: Hash) -> Result<Workload, PartyError> {
-        Ok(self.manifest(job).await?.workload)
+        match self.manifest(job).await {
+            // A kept model outlives the aggregator's record of its training.
+            Err(PartyError::Call(error)) if error.is(Code::UnknownJob) => {
+                Ok(self.inner.find_joined(job).await?.ok_or(error)?.workload)
+            }
+            manifest => Ok(manifest?.workload),
+        }
     }
 
     /// The model that a job of rounds left here, with who stands behind it.

@@ -91,7 +91,7 @@ impl<'a> JobRun<'a> {
             round: job.machine.next_round(),
             rounds: job.manifest.workload.rounds(),
         });
-        party.warn_of_exact_trees(&job.manifest);
+        party.warn_of_leaks(&job.manifest);
         Ok(Self { job, results, contributor: Contributor::default(), holder: KeyHolder::default() })
     }
 

@@ -1,24 +1,32 @@
-//! Implements the warning of exact trees, and the record of sealed models.
+//! Implements the warnings of what a job reveals, and the record of sealed models.
 
+use std::sync::atomic::Ordering;
+
+use quorate_models::internal::Remark;
 use quorate_protocols::internal::TreeKind;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::sealed::EXACT_VALUES_REVEAL;
+use quorate_protocols::workload::Workload;
 
+use super::finding::TableFinding;
 use super::records::SEALED_MODEL;
 use super::{Party, PartyCore, PartyError, PartyEvent};
 use crate::store::Batch;
 
+const QUERIES_REVEAL: &str = "the network can read the severity of each account that it queries, whatever the epsilon. To \
+    show it only labels, ask for scoring jobs with --key-holder, which use TFHE and the program `quorate-tfhe`";
+
 impl Party {
-    /// Warns the owner with a [`PartyEvent::DataNote`] if a job grows boosted trees from sums that give rows away.
+    /// Warns the owner with a [`PartyEvent::DataNote`] if a job's sums or queries give rows away.
     #[doc(hidden)]
-    pub fn warn_of_exact_trees(&self, manifest: &Manifest) {
-        self.inner.warn_of_exact_trees(manifest);
+    pub fn warn_of_leaks(&self, manifest: &Manifest) {
+        self.inner.warn_of_leaks(manifest);
     }
 }
 
 impl PartyCore {
-    pub(super) fn warn_of_exact_trees(&self, manifest: &Manifest) {
+    pub(super) fn warn_of_leaks(&self, manifest: &Manifest) {
         if quorate_protocols::sealed::has_exact_trees(manifest) {
             let detail = "these trees are not sealed, so the aggregator, the job's creator and every party can rebuild the \
                 rows of a rare class, such as frauds, from the job's sums";
@@ -34,7 +42,16 @@ impl PartyCore {
             let detail =
                 format!("{risk}; ask for a new model from upgraded services, without an edition");
             self.report(&PartyEvent::DataNote { detail });
+        } else if self.shows_severities(manifest)
+            && !self.knows_of_queries.swap(true, Ordering::Relaxed)
+        {
+            self.events.say_finding(&TableFinding::Remark(Remark::note(QUERIES_REVEAL)));
         }
+    }
+
+    /// Returns whether the party is a bank whose network decrypts scores.
+    fn shows_severities(&self, manifest: &Manifest) -> bool {
+        matches!(&manifest.workload, Workload::Payments(spec) if spec.network != self.name && spec.find_key_holder().is_none())
     }
 
     /// Stores the name of a finished job's model if it is sealed, so that a later job may continue from it.

@@ -77,6 +77,8 @@ pub(super) struct PartyCore {
     pub(super) events: Arc<LogThrottle>,
     /// Whether the aggregator takes headers with an extension.
     pub(super) extends: AtomicBool,
+    /// Whether the owner has heard what queries reveal. A standing scorer would repeat that with every job.
+    pub(super) knows_of_queries: AtomicBool,
     pub(super) tag_keys: TagKeys,
     pub(super) cosigner: PartyCosigner,
     pub(super) running: RunningJobs,

@@ -1,10 +1,12 @@
 //! Makes the table `[payments]` of a job from a few settings.
 
+use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
-    MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits,
+    MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits, Workload,
 };
 
+use super::{JobSpec, ThresholdTable};
 use crate::payments::model::{DEPTH, TREES};
 use crate::payments::random_forest::Growth;
 use crate::payments::reference::plaintext::MOST_ROWS;
@@ -55,4 +57,18 @@ pub fn plan_payments(
         strict: false,
     };
     if request.is_forest { spec.keep_forest() } else { spec.count_by_accounts() }
+}
+
+/// Returns the scoring job `spec` on the terms of its forest's `training`.
+#[must_use]
+pub fn plan_scoring(title: &str, training: &Manifest, spec: PaymentsJobSpec) -> JobSpec {
+    let parties = u32::try_from(spec.banks.len() + 1).unwrap_or(u32::MAX);
+    let threshold = training.threshold.map(|holding| holding.threshold);
+    JobSpec {
+        quorum: training.quorum,
+        k_min: training.k_min,
+        colluders: training.colluders,
+        threshold: Some(ThresholdTable { holders: None, threshold }),
+        ..JobSpec::of_workload(title, parties, Workload::Payments(spec))
+    }
 }

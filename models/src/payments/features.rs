@@ -175,6 +175,17 @@ pub fn columns(payments: &[Payment], training: Days<u64>) -> FeatureMatrix {
     History::learn(payments, &training, PaymentRules::Current).1
 }
 
+/// Returns the key of an account in the history.
+fn name_account(bank: &str, account: &str, rules: PaymentRules) -> String {
+    match rules {
+        PaymentRules::Earlier => spell_as_before(account),
+        // Domestic numbers repeat from bank to bank.
+        PaymentRules::Current => {
+            format!("{}/{}", bank.to_lowercase(), rules.identify_account(account))
+        }
+    }
+}
+
 /// Returns what columns need of each payment, and the numbers of the accounts that are not `known`.
 fn glance_at<'a>(
     payments: impl Iterator<Item = &'a Payment>,
@@ -184,13 +195,7 @@ fn glance_at<'a>(
 ) -> (Vec<Glance>, HashMap<String, usize>) {
     let mut others = HashMap::new();
     let mut number = |bank: &str, account: &str| {
-        let account = match rules {
-            PaymentRules::Earlier => spell_as_before(account),
-            // Domestic numbers repeat from bank to bank.
-            PaymentRules::Current => {
-                format!("{}/{}", bank.to_lowercase(), rules.identify_account(account))
-            }
-        };
+        let account = name_account(bank, account, rules);
         let next = known.len() + others.len();
         known.get(&account).copied().unwrap_or_else(|| *others.entry(account).or_insert(next))
     };
@@ -273,6 +278,16 @@ impl History {
             count,
             rules,
         )
+    }
+
+    /// Returns how many training payments the payer has sent, and how many the payee has received.
+    pub(super) fn count_payments(&self, payment: &Payment, rules: PaymentRules) -> [f64; 2] {
+        let find = |bank, account| self.accounts.get(&name_account(bank, account, rules));
+        let payer = find(&payment.sender_bank, &payment.ordering_account);
+        let payee = find(&payment.receiver_bank, &payment.beneficiary_account);
+        let sent = payer.and_then(|payer| self.habits.get(payer)).map_or(0.0, |habit| habit.count);
+        let received = payee.map_or(0.0, |payee| self.payees.without(payee, 0.0));
+        [sent, received]
     }
 
     /// Returns the mean and the deviation of the logarithms of the amounts, in euros.

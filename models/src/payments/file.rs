@@ -1,9 +1,11 @@
 //! The rows of a network's file in a job with a kept forest, and the line that each of them gets.
 
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_protocols::wire::encode;
+use quorate_protocols::pv4fad::messages::{MAX_ACCOUNT_BYTES, MAX_NAME_BYTES};
+use quorate_protocols::wire::{Name, encode};
 use serde::Serialize;
 
+use super::bank_name;
 use super::exchange::{Rates, StatedAmounts};
 use super::record::Payment;
 use crate::judge::choice::gain::PairedScores;
@@ -63,6 +65,21 @@ impl PaymentFile {
         let new = (first..).zip(payments.split_off(first));
         let new = new.map(|(row, payment)| NewPayment::of(row, payment, None)).collect();
         Self { new, training: payments, ..Self::default() }.name_banks()
+    }
+
+    /// Returns the file of some `payments` to score, followed by `earlier` ones that only inform their scores.
+    #[must_use]
+    pub fn of_request(payments: &[Payment], earlier: &[Payment], banks: &[Name]) -> Self {
+        let mut file = Self::split([payments, earlier].concat(), usize::MAX);
+        file.new.iter_mut().skip(payments.len()).for_each(|new| new.purpose = Purpose::History);
+        for new in &mut file.new {
+            if let Some(fault) =
+                new.payment.as_ref().ok().and_then(|found| find_fault(found, banks))
+            {
+                new.payment = Err(fault);
+            }
+        }
+        file
     }
 
     /// Returns the oldest training payments, and the newest `share` of them as a labelled file to score.
@@ -178,18 +195,40 @@ impl PaymentFile {
     }
 }
 
+/// Returns why no job among these `banks` can query a payment.
+fn find_fault(payment: &Payment, banks: &[Name]) -> Option<String> {
+    let is_member = |bank: &str| bank_name(bank).is_ok_and(|name| banks.contains(&name));
+    let stranger =
+        [&payment.sender_bank, &payment.receiver_bank].into_iter().find(|bank| !is_member(bank));
+    if let Some(bank) = stranger {
+        return Some(format!("{bank:?} is not a bank of the job; write the name of its party"));
+    }
+    let is_long = payment.ordering_account.len().max(payment.beneficiary_account.len())
+        > MAX_ACCOUNT_BYTES
+        || payment.beneficiary_name.len() > MAX_NAME_BYTES;
+    is_long.then(|| {
+        format!("an account has over {MAX_ACCOUNT_BYTES} bytes, or the name over {MAX_NAME_BYTES}; shorten it")
+    })
+}
+
 /// Returns an account's number as the reader of 0.7.0 gave it, which dropped the point of `123.0`.
 pub(super) fn spell_as_before(number: &str) -> String {
     if undo_float(number).is_some() { code_key(number) } else { number.to_owned() }
 }
 
-/// The result for a row that does not train.
-#[derive(Clone, Serialize)]
+/// The result for a payment that does not train.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
 pub struct PaymentScore {
+    /// Its line in a file.
     pub line: Option<u64>,
+    /// Its position among the rows, from 0. A broken line has none.
     pub row: Option<usize>,
+    /// Its `message_id`.
     pub id: String,
+    /// Its label, if the table has one.
     pub label: Option<bool>,
+    /// The joint probability that it is anomalous.
     pub score: Option<f64>,
     /// The score of the network's own model.
     pub alone: Option<f64>,
@@ -204,6 +243,7 @@ impl PaymentScore {
     ///
     /// # Errors
     /// None in practice, because it writes to memory.
+    #[doc(hidden)]
     pub fn to_csv(lines: &[Self], column: &str) -> csv::Result<Vec<u8>> {
         let mut writer = csv::Writer::from_writer(Vec::new());
         writer.write_record(["line", "message_id", column, "alone", "note"])?;

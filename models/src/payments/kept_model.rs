@@ -12,6 +12,7 @@ use quorate_protocols::wire::decode_own;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::account_lifts::SideLifts;
 use super::bank::AccountBook;
 use super::exchange::Rates;
 use super::features::History;
@@ -56,11 +57,24 @@ pub(super) enum Scorer {
         forest: ForestSpec,
         leaves: LeafScores,
     },
-    /// The lift of each severity of a payer, and of a payee.
-    Accounts {
+    /// The lift of each severity of a payer, and of a payee, in format 2.
+    Unfaded {
         base_rate: f64,
         lifts: [[f64; CLASSES]; 2],
     },
+    Accounts {
+        base_rate: f64,
+        sides: [SideLifts; 2],
+    },
+}
+
+/// Returns the rating of a payment whose accounts have these lifts, from the score of the network's forest.
+fn lift_rating(forest_score: f64, base_rate: f64, lifts: [[f64; CLASSES]; 2]) -> PaymentRating {
+    let [payer, payee] = lifts;
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "from 0 to 2^32")]
+    let alone = ((forest_score + BASE_WEIGHT * (base_rate - forest_score)) * ONE as f64) as u64;
+    let lift_pair = |pair: usize| lift_score(alone, payer[pair / CLASSES] * payee[pair % CLASSES]);
+    PaymentRating { alone: alone as f64 / ONE as f64, by_pair: std::array::from_fn(lift_pair) }
 }
 
 /// A trained model, with all that the network needs to score later payments.
@@ -86,10 +100,10 @@ pub struct PaymentsModel {
 type EarlierModel = (Vec<String>, Vec<String>, u64, History, RandomForest, ForestSpec, LeafScores);
 
 impl PaymentsModel {
-    /// The format that this version writes. 0.7.0 wrote format 1.
-    pub const FORMAT: u32 = 2;
+    /// The format that this version writes. 0.7.0 wrote format 1, and 0.8.0 format 2.
+    pub const FORMAT: u32 = 3;
 
-    /// Decodes a model of either format.
+    /// Decodes a model of any format.
     ///
     /// # Errors
     /// If it is damaged.
@@ -144,23 +158,15 @@ impl PaymentsModel {
                     .map(|(row, &alone)| PaymentRating { alone, by_pair: by_pair(row) })
                     .collect()
             }
-            Scorer::Accounts { base_rate, lifts: [payer, payee] } => {
-                let rate = |own: f64| {
-                    #[expect(
-                        clippy::cast_possible_truncation,
-                        clippy::cast_sign_loss,
-                        reason = "from 0 to 2^32"
-                    )]
-                    let own = ((own + BASE_WEIGHT * (base_rate - own)) * ONE as f64) as u64;
-                    let lifted = |pair: usize| {
-                        lift_score(own, payer[pair / CLASSES] * payee[pair % CLASSES])
-                    };
-                    PaymentRating {
-                        alone: own as f64 / ONE as f64,
-                        by_pair: std::array::from_fn(lifted),
-                    }
+            Scorer::Unfaded { base_rate, lifts } => {
+                alone.iter().map(|score| lift_rating(*score, *base_rate, *lifts)).collect()
+            }
+            Scorer::Accounts { base_rate, sides: [payer, payee] } => {
+                let rate = |((_, payment), score): (&(usize, Payment), &f64)| {
+                    let [sent, received] = self.history.count_payments(payment, self.rules);
+                    lift_rating(*score, *base_rate, [payer.fade(sent), payee.fade(received)])
                 };
-                alone.into_iter().map(rate).collect()
+                new.iter().zip(&alone).map(rate).collect()
             }
         };
         let rated = HashMap::<_, _>::from_iter(new.iter().map(|(place, _)| *place).zip(rated));
@@ -255,17 +261,18 @@ impl PaymentsModel {
     /// Returns the content of the model's file.
     #[must_use]
     pub fn to_json(&self) -> Value {
+        let describe_lifts = |lifts: [[f64; CLASSES]; 2]| {
+            let [payer, payee] = lifts
+                .map(|[clean, soft, hard]| json!({ "clean": clean, "soft": soft, "hard": hard }));
+            let (trees, depth) = self.alone.measure();
+            json!({ "model": "accounts", "trees": trees, "depth": depth, "lifts": { "payer": payer, "payee": payee } })
+        };
         let mut described = match &self.scorer {
             Scorer::Forest { forest, .. } => {
                 json!({ "model": "forest", "trees": forest.trees, "depth": forest.depth })
             }
-            Scorer::Accounts { lifts, .. } => {
-                let [payer, payee] = lifts.map(
-                    |[clean, soft, hard]| json!({ "clean": clean, "soft": soft, "hard": hard }),
-                );
-                let (trees, depth) = self.alone.measure();
-                json!({ "model": "accounts", "trees": trees, "depth": depth, "lifts": { "payer": payer, "payee": payee } })
-            }
+            Scorer::Unfaded { lifts, .. } => describe_lifts(*lifts),
+            Scorer::Accounts { sides, .. } => describe_lifts(sides.map(|side| side.lifts)),
         };
         described["banks"] = json!(self.banks);
         pack_model((KIND, Self::FORMAT), self, described)
@@ -278,7 +285,7 @@ impl PaymentsModel {
     pub fn read(path: &Path) -> Result<Option<Self>, LearnError> {
         let is_whole = |model: &Self| match &model.scorer {
             Scorer::Forest { forest, .. } => forest.check().is_ok(),
-            Scorer::Accounts { .. } => true,
+            Scorer::Unfaded { .. } | Scorer::Accounts { .. } => true,
         };
         read_packed_model(path, (KIND, Self::FORMAT), |format, packed| {
             Self::decode(format, packed).ok().filter(is_whole)

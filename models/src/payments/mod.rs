@@ -6,7 +6,8 @@
 //! and what the network makes of its payments. Synthetic payments, and the same in the clear, are for
 //! demonstrations and tests.
 
-mod account_rows;
+mod account_lifts;
+pub(crate) mod account_rows;
 pub mod bank;
 mod binned;
 pub mod civil;

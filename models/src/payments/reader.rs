@@ -98,7 +98,7 @@ impl PaymentsSource<'_> {
     /// When the table cannot be read, or lacks a column.
     pub fn list_banks(self) -> Result<BTreeSet<String>, PaymentsError> {
         let columns = &NETWORK_COLUMNS[2..4];
-        let rows = self.leniently(columns, |source| NamedColumns::read(source, columns, &[]))?;
+        let rows = self.leniently(columns, |source| NamedColumns::read(source, columns))?;
         let banks = (0..rows.table.rows()).flat_map(|row| [0, 1].map(|side| rows.text(row, side)));
         Ok(banks.map(str::to_lowercase).collect())
     }
@@ -114,52 +114,12 @@ impl PaymentsSource<'_> {
         trains: bool,
     ) -> Result<(PaymentFile, Vec<String>), PaymentsError> {
         let columns = &NETWORK_COLUMNS[..if trains { 13 } else { 12 }];
-        let rows = self.leniently(columns, |source| NamedColumns::read_network(source, trains))?;
-        let (parsed, mut notes) = rows.parse_payments(Some(banks), trains)?;
+        let optional: &[&str] = if trains { &[] } else { &["label"] };
+        let rows = self.leniently(columns, |source| {
+            NamedColumns::read_network(source, optional)?.require_filled(source, optional)
+        })?;
+        let ReadPayments { file, mut notes, faults } = rows.list_payments(banks, trains)?;
         notes.extend(rows.describe_repeats());
-        let lacks_instructed = rows.place(11) == usize::MAX;
-        let (mut file, mut faults) =
-            (PaymentFile { lacks_instructed, ..PaymentFile::default() }, Vec::new());
-        let unfit = |line, row, id, why| NewPayment {
-            line,
-            row,
-            id,
-            label: None,
-            payment: Err(why),
-            purpose: Purpose::Score,
-            stated: None,
-        };
-        // Earlier forests take their rates from the whole file. Current ones convert again.
-        let rates = Rates::learn(parsed.iter().flatten().filter_map(|own| own.stated.as_deref()));
-        for (row, parsed) in parsed.into_iter().enumerate() {
-            let line = Some(rows.table.line(row));
-            match parsed.map(|parsed| parsed.convert(&rates)) {
-                Ok(ParsedPayment { payment, has_label: true, purpose: Purpose::Score, stated })
-                    if trains =>
-                {
-                    file.training.push(payment);
-                    file.stated.push(stated);
-                }
-                Ok(ParsedPayment { payment, has_label, purpose, stated }) => {
-                    let label = has_label.then_some(payment.anomalous);
-                    file.new.push(NewPayment {
-                        line,
-                        label,
-                        purpose,
-                        ..NewPayment::of(row, payment, stated)
-                    });
-                }
-                Err(fault) => {
-                    file.new.push(unfit(
-                        line,
-                        Some(row),
-                        rows.text(row, 0).to_owned(),
-                        fault.to_string(),
-                    ));
-                    faults.push(fault);
-                }
-            }
-        }
         let (count, all) = (faults.len(), rows.table.rows());
         match faults.into_iter().next() {
             Some(first) if count == all => return Err(first.into()),
@@ -168,10 +128,6 @@ impl PaymentsSource<'_> {
             }
             None => {}
         }
-        for (line, why) in &rows.table.unread {
-            file.new.push(unfit(*line, None, String::new(), why.clone()));
-        }
-        file.new.sort_by_key(|new| new.line);
         let cases = file.training.iter().filter(|payment| payment.anomalous).count();
         if trains && (cases == 0 || cases == file.training.len()) {
             let (origin, labelled) = (self.origin, file.training.len());
@@ -181,7 +137,19 @@ impl PaymentsSource<'_> {
             ))
             .into());
         }
-        Ok((file.name_banks(), notes))
+        Ok((file, notes))
+    }
+
+    /// As [`PaymentsSource::read_file`], for a few payments to score. Even if all are unfit, each gets its line.
+    ///
+    /// # Errors
+    /// When the table cannot be read, or lacks a column.
+    pub fn read_request(self, banks: &[Name]) -> Result<(PaymentFile, Vec<String>), PaymentsError> {
+        let rows = self.leniently(&NETWORK_COLUMNS[..12], |source| {
+            NamedColumns::read_network(source, &["label"])
+        })?;
+        let ReadPayments { file, notes, .. } = rows.list_payments(banks, false)?;
+        Ok((file, notes))
     }
 
     /// Parses the table, without its broken lines if it has any.
@@ -202,19 +170,32 @@ impl PaymentsSource<'_> {
 /// A table with the columns of its kind, in any order and beside others.
 struct NamedColumns {
     table: Table,
+    names: Vec<&'static str>,
     places: Vec<usize>,
 }
 
+/// The rows of a network's table.
+struct ReadPayments {
+    file: PaymentFile,
+    notes: Vec<String>,
+    /// Why rows are unfit.
+    faults: Vec<LearnError>,
+}
+
 impl NamedColumns {
-    fn read_network(source: PaymentsSource<'_>, trains: bool) -> Result<Self, PaymentsError> {
-        let columns = [&NETWORK_COLUMNS[..], &[HISTORY_COLUMN]].concat();
-        Self::read(source, &columns, if trains { &[] } else { &["label"] })
+    fn read_network(source: PaymentsSource<'_>, optional: &[&str]) -> Result<Self, PaymentsError> {
+        Self::find(source, &[&NETWORK_COLUMNS[..], &[HISTORY_COLUMN]].concat(), optional)
+    }
+
+    /// Reads the `columns` of a table, which must have values unless they are [`OPTIONAL`].
+    fn read(source: PaymentsSource<'_>, columns: &[&'static str]) -> Result<Self, PaymentsError> {
+        Self::find(source, columns, &[])?.require_filled(source, &[])
     }
 
     /// Reads the `columns` of a table. It may lack those that are [`OPTIONAL`], and the `optional` ones.
-    fn read(
+    fn find(
         source: PaymentsSource<'_>,
-        columns: &[&str],
+        columns: &[&'static str],
         optional: &[&str],
     ) -> Result<Self, PaymentsError> {
         let PaymentsSource { origin, options, mapping } = source;
@@ -245,16 +226,78 @@ impl NamedColumns {
         needed.units.retain(|column, _| is_here(column));
         table.adapt(&needed)?;
         let places = Vec::from_iter(all().map(|name| table.position(name).unwrap_or(usize::MAX)));
-        for (name, place) in all().zip(&places).filter(|(name, _)| {
-            !optional.contains(name) && !OPTIONAL.contains(name) && *name != "flag"
+        Ok(Self { table, names: columns.to_vec(), places })
+    }
+
+    /// Fails if a column is empty that is neither [`OPTIONAL`] nor `optional`.
+    fn require_filled(
+        self,
+        source: PaymentsSource<'_>,
+        optional: &[&str],
+    ) -> Result<Self, PaymentsError> {
+        for (name, place) in self.names.iter().zip(&self.places).filter(|(name, _)| {
+            !optional.contains(name) && !OPTIONAL.contains(name) && **name != "flag"
         }) {
-            let shown = table.evidence(*place);
+            let shown = self.table.evidence(*place);
             if shown.numbers + shown.others == 0 {
-                let why = format!("{origin}: column {name} is empty; fill it in");
+                let why = format!("{}: column {name} is empty; fill it in", source.origin);
                 return Err(LearnError::Data(why).into());
             }
         }
-        Ok(Self { table, places })
+        Ok(self)
+    }
+
+    /// Returns every row of the network's table. If the job `trains`, the labelled payments train.
+    fn list_payments(&self, banks: &[Name], trains: bool) -> Result<ReadPayments, PaymentsError> {
+        let (parsed, notes) = self.parse_payments(Some(banks), trains)?;
+        let lacks_instructed = self.place(11) == usize::MAX;
+        let (mut file, mut faults) =
+            (PaymentFile { lacks_instructed, ..PaymentFile::default() }, Vec::new());
+        let unfit = |line, row, id, why| NewPayment {
+            line,
+            row,
+            id,
+            label: None,
+            payment: Err(why),
+            purpose: Purpose::Score,
+            stated: None,
+        };
+        // Earlier forests take their rates from the whole file. Current ones convert again.
+        let rates = Rates::learn(parsed.iter().flatten().filter_map(|own| own.stated.as_deref()));
+        for (row, parsed) in parsed.into_iter().enumerate() {
+            let line = Some(self.table.line(row));
+            match parsed.map(|parsed| parsed.convert(&rates)) {
+                Ok(ParsedPayment { payment, has_label: true, purpose: Purpose::Score, stated })
+                    if trains =>
+                {
+                    file.training.push(payment);
+                    file.stated.push(stated);
+                }
+                Ok(ParsedPayment { payment, has_label, purpose, stated }) => {
+                    let label = has_label.then_some(payment.anomalous);
+                    file.new.push(NewPayment {
+                        line,
+                        label,
+                        purpose,
+                        ..NewPayment::of(row, payment, stated)
+                    });
+                }
+                Err(fault) => {
+                    file.new.push(unfit(
+                        line,
+                        Some(row),
+                        self.text(row, 0).to_owned(),
+                        fault.to_string(),
+                    ));
+                    faults.push(fault);
+                }
+            }
+        }
+        for (line, why) in &self.table.unread {
+            file.new.push(unfit(*line, None, String::new(), why.clone()));
+        }
+        file.new.sort_by_key(|new| new.line);
+        Ok(ReadPayments { file: file.name_banks(), notes, faults })
     }
 
     /// Parses the network's table. With `banks`, payments of other banks are unfit.
@@ -476,7 +519,7 @@ pub(super) fn parse_payments(
     source: PaymentsSource<'_>,
     banks: Option<&[Name]>,
 ) -> Result<ParsedRows<Payment>, PaymentsError> {
-    let rows = NamedColumns::read(source, &NETWORK_COLUMNS, &[])?;
+    let rows = NamedColumns::read(source, &NETWORK_COLUMNS)?;
     let (all, mut notes) = rows.parse_payments(banks, true)?;
     let day = |payment: &Payment| payment.timestamp / DAY_SECONDS;
     let first = all.iter().flatten().filter(|own| own.has_label).map(|own| day(&own.payment)).min();
@@ -527,7 +570,7 @@ fn describe_stray_start(
 pub(super) fn parse_accounts(
     source: PaymentsSource<'_>,
 ) -> Result<ParsedRows<AccountRow>, PaymentsError> {
-    let rows = NamedColumns::read(source, &ACCOUNT_COLUMNS, &[])?;
+    let rows = NamedColumns::read(source, &ACCOUNT_COLUMNS)?;
     let flags = LevelIndex::new(&["0", "1", "2", "3", "4", "5", "6", "7"].map(str::to_owned));
     let account = |row| {
         let flag = match rows.table.cell(row, rows.place(3)) {

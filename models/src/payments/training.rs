@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::secret::Secret;
-use quorate_protocols::internal::{count_in_clear, find_lifts, find_test_seed};
+use quorate_protocols::internal::{count_in_clear, find_test_seed};
 use quorate_protocols::job::{Manifest, Privacy, ThresholdSpec};
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::pv4fad::bank::Accounts;
@@ -21,7 +21,8 @@ use quorate_protocols::workload::Workload;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::account_rows::list_accounts;
+use super::account_lifts::{SideCounts, SideLifts};
+use super::account_rows::{CellRule, SideActivity, assign_cells, list_accounts};
 use super::bank::AccountBook;
 use super::exchange::Rates;
 use super::features::{FeatureMatrix, History};
@@ -37,6 +38,7 @@ use crate::job::payments::{PaymentsRequest, plan_payments};
 /// What the network draws its two forests from.
 #[derive(Clone, Copy)]
 pub struct ForestSeeds {
+    /// Of the paper's forest, or of the sample of accounts.
     pub joint: [u8; 32],
     pub alone: u64,
 }
@@ -182,8 +184,13 @@ pub struct PaymentsTraining {
     rates: Rates,
     /// The share of anomalous payments.
     base_rate: f64,
-    /// `None` in the method by accounts.
-    forest: Option<ForestTraining>,
+    method: Method,
+}
+
+#[expect(clippy::large_enum_variant, reason = "a job has one")]
+enum Method {
+    Forest(ForestTraining),
+    Accounts([SideActivity; 2]),
 }
 
 impl PaymentsTraining {
@@ -196,29 +203,33 @@ impl PaymentsTraining {
         (spec, job): (&PaymentsJobSpec, &PaymentsParams),
         seeds: ForestSeeds,
         rules: PaymentRules,
+        cell_rule: CellRule,
     ) -> Result<(Self, ListedRows), PaymentsError> {
         let rates =
             if rules == PaymentRules::Current { file.convert_training() } else { Rates::default() };
         let payments = &file.training;
         let (sample, history) = Sample::of_days(payments, &HashMap::new(), &(0..u64::MAX), rules);
         let cases = sample.labels.iter().filter(|label| **label).count();
-        let (alone, forest, rows) = if job.is_by_accounts() {
+        let (alone, method, rows) = if job.is_by_accounts() {
             // Only the network sees this forest, so it needs no secret seed, and the same payments give the same one.
             let growth = Growth::standard(sample.columns.ranges.len(), 0);
             let growth = Growth { trees: spec.trees.into(), depth: spec.depth.into(), ..growth };
             let Sample { columns, labels, training, .. } = &sample;
             let (alone, _) = grow_forest(columns, labels, &sample.list_payers(), training, growth);
-            let (sides, cells) = list_accounts(payments).map_err(unfit)?.into_iter().unzip();
-            (alone, None, ListedRows { sides, cells, trees: 1 })
+            let accounts = list_accounts(payments).map_err(unfit)?;
+            let method = Method::Accounts(SideActivity::measure(&accounts));
+            let cells = assign_cells(&accounts, cell_rule, seeds.joint);
+            let sides = accounts.into_iter().map(|account| account.sides).collect();
+            (alone, method, ListedRows { sides, cells, trees: 1 })
         } else {
             let (forest, alone) = ForestTraining::of_sample(sample, job, seeds).map_err(unfit)?;
             let rows = forest.list_rows(payments).map_err(unfit)?;
-            (alone, Some(forest), rows)
+            (alone, Method::Forest(forest), rows)
         };
         let banks = spec.banks.iter().map(ToString::to_string).collect();
         let newest = payments.iter().map(|payment| payment.timestamp).max().unwrap_or(0);
         let base_rate = cases as f64 / payments.len().max(1) as f64;
-        Ok((Self { banks, newest, history, alone, rules, rates, base_rate, forest }, rows))
+        Ok((Self { banks, newest, history, alone, rules, rates, base_rate, method }, rows))
     }
 
     /// Returns the model of the opened `counts` of those `rows` that are `counted`. Their noise has the deviation `sigma`.
@@ -231,24 +242,29 @@ impl PaymentsTraining {
         counts: &[i64],
         sigma: Option<f64>,
     ) -> Result<PaymentsModel, ForestError> {
-        let scorer = match &self.forest {
-            Some(training) => Scorer::Forest {
+        let scorer = match &self.method {
+            Method::Forest(training) => Scorer::Forest {
                 leaves: training.score_leaves(counted, counts, sigma)?,
                 forest: training.forest.spec().clone(),
             },
-            None => {
+            Method::Accounts(activity) => {
                 let mut sizes = [[0; LABELS]; 2];
                 for (cell, _) in rows.cells.iter().zip(counted).filter(|(_, counts)| **counts) {
-                    sizes.as_flattened_mut()[usize::from(*cell)] += 1;
+                    if let Some(size) = sizes.as_flattened_mut().get_mut(usize::from(*cell)) {
+                        *size += 1;
+                    }
                 }
                 let &[payers, payees] = counts.as_chunks::<BITS>().0.as_chunks::<LABELS>().0 else {
                     return Err(ForestError::Shape(counts.len(), 2 * LABELS * BITS));
                 };
-                let lifts =
-                    |side: usize, counts| find_lifts(sizes[side], counts, sigma.unwrap_or(0.0));
+                let sigma = sigma.unwrap_or(0.0);
+                let find_lifts = |side: usize, counts| SideLifts {
+                    lifts: SideCounts { rows: sizes[side], counts, sigma }.find_lifts(),
+                    mean_payments: activity[side].mean_payments(),
+                };
                 Scorer::Accounts {
                     base_rate: self.base_rate,
-                    lifts: [lifts(0, payers), lifts(1, payees)],
+                    sides: [find_lifts(0, payers), find_lifts(1, payees)],
                 }
             }
         };
@@ -298,8 +314,13 @@ pub fn score_held_out(
 ) -> Result<Vec<PaymentScore>, PaymentsError> {
     let ((mut oldest, newest), (seeds, _)) =
         (file.hold_out(share), ForestSeeds::draw(|_| Secret::new([0; 32])));
-    let (training, rows) =
-        PaymentsTraining::new(&mut oldest, (spec, job), seeds, PaymentRules::Current)?;
+    let (training, rows) = PaymentsTraining::new(
+        &mut oldest,
+        (spec, job),
+        seeds,
+        PaymentRules::Current,
+        CellRule::Sampled,
+    )?;
     drop(oldest);
     training
         .finish_in_clear(&rows, books, job, [1; 32])?

@@ -6,7 +6,7 @@ use std::path::Path;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::account_rows::list_accounts;
+use super::account_rows::{CellRule, assign_cells, list_accounts};
 use super::bank::AccountBook;
 use super::civil::DAY_SECONDS;
 use super::file::{PaymentFile, PaymentScore, pair_scores};
@@ -111,9 +111,14 @@ impl World {
             plan_in_clear(self.banks.iter().map(|bank| &bank.0), is_forest, Some((4.0, 1e-6)))
                 .unwrap();
         let seeds = ForestSeeds { joint: [seed; 32], alone: 0 };
-        let (training, rows) =
-            PaymentsTraining::new(&mut oldest, (&spec, &job), seeds, PaymentRules::Current)
-                .unwrap();
+        let (training, rows) = PaymentsTraining::new(
+            &mut oldest,
+            (&spec, &job),
+            seeds,
+            PaymentRules::Current,
+            CellRule::Sampled,
+        )
+        .unwrap();
         let finish = |shift| {
             training.finish_in_clear(&rows, &self.open_books(shift), &job, [!seed; 32]).unwrap()
         };
@@ -155,6 +160,27 @@ fn flags_of_mules_who_also_send_payments_help_and_shuffled_ones_change_nothing()
     assert!(joint > alone + 0.1 && joint > forest[1] - 0.01 && (shuffled - alone).abs() < 0.02);
 }
 
+/// No account has a flag, but the banks know the busy payees by another name than the payers do.
+#[test]
+fn a_trait_of_busy_payees_gets_no_lift() {
+    let mut world = World::with_mules([8000, 2000, 20], 1);
+    for (row, payment) in world.payments.iter_mut().enumerate() {
+        payment.anomalous = row % 47 == 0;
+        if row % 5 < 3 {
+            let shop = row / 5 % 50;
+            payment.receiver_bank = format!("bank{}", 1 + shop % 3);
+            payment.beneficiary_account = (1000 + shop).to_string();
+            payment.beneficiary_name = "Trade name".to_owned();
+        }
+    }
+    world.banks.iter_mut().flat_map(|(_, rows)| rows).for_each(|row| row.flag = 0);
+    let ([model], newest) = world.train(false, 1, [0]);
+    let lines = model.score_in_clear(&newest, &world.open_books(0)).unwrap();
+    let joint: f64 = lines.iter().filter_map(|line| line.score).sum();
+    let alone: f64 = lines.iter().filter_map(|line| line.alone).sum();
+    assert!((joint / alone - 1.0).abs() < 0.1, "{joint} {alone}");
+}
+
 mod long {
     use super::*;
 
@@ -187,9 +213,10 @@ fn the_list_has_each_payer_once_and_a_payees_two_most_frequent_names_whatever_th
         };
         let rows =
             list_accounts(&Vec::from_iter(names.into_iter().enumerate().map(payment))).unwrap();
-        let (sides, cells): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
-        let listed = sides
+        let cells = assign_cells(&rows, CellRule::AnyPayment, [0; 32]);
+        let listed = rows
             .iter()
+            .map(|row| &row.sides)
             .map(|own| (own.accounts[0].account.as_str(), own.accounts[1].name.as_str()));
         assert_eq!(Vec::from_iter(listed), [("07", ""), ("", "Ada Ito"), ("", "Typo")]);
         cells

@@ -330,7 +330,8 @@ fn a_bank_pays_for_a_training_before_its_flags_leave() {
     let larger = create(&all.world, &format!("{flags} --epsilon 0.1 --max-queries 2000000"));
     let bank = all.take_part("bank0", &larger, "bank0.csv --check");
     assert_says(&all.world.fail(&bank), &["add --max-queries 2000000"]);
-    all.world.run(&format!("{bank} --max-queries 2000000"));
+    let checked = run_loudly(&all.world, &format!("{bank} --max-queries 2000000"));
+    assert_says(&checked, &["can read the severity", "whatever the epsilon", "quorate-tfhe"]);
     let poor = all.take_part("bank0", &second, "bank0.csv --max-epsilon 5");
     assert_says(&all.world.fail(&poor), &["BUDGET_SPENT"]);
 }

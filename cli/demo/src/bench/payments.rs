@@ -6,7 +6,7 @@ use std::num::NonZeroU32;
 
 use anyhow::ensure;
 use quorate_client::internal::{
-    ForestSeeds, PaymentFile, PaymentRules, PaymentsTraining, plan_in_clear,
+    CellRule, ForestSeeds, PaymentFile, PaymentRules, PaymentsTraining, plan_in_clear,
 };
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::features::FeatureMatrix;
@@ -194,8 +194,13 @@ fn figures(args: &BenchPayments, seed: u64) -> anyhow::Result<(PrecisionAreas, F
     books = books.into_iter().map(|(bank, book)| (bank.to_lowercase(), book)).collect();
     let (job, exact) = plan_in_clear(books.keys(), false, None)?;
     let seeds = ForestSeeds { joint: stream(seed, "forest"), alone: seed };
-    let (training, listed) =
-        PaymentsTraining::new(&mut file, (&job, &exact), seeds, PaymentRules::Current)?;
+    let (training, listed) = PaymentsTraining::new(
+        &mut file,
+        (&job, &exact),
+        seeds,
+        PaymentRules::Current,
+        CellRule::Sampled,
+    )?;
     let by_accounts = |epsilon: Option<f64>| {
         let (_, params) =
             plan_in_clear(books.keys(), false, epsilon.map(|epsilon| (epsilon, DELTA)))?;

@@ -49,6 +49,7 @@ from .results import (
 )
 from .risk import RiskCounts, RiskTable, count_risk, look_up_risk
 from .schema import Schema
+from .scorer import PaymentScorer
 from .training import JoinedModel, PaymentsModel, train, train_payments
 
 __all__ = [
@@ -73,6 +74,7 @@ __all__ = [
     "Opened",
     "Part",
     "Party",
+    "PaymentScorer",
     "PaymentScores",
     "Payments",
     "PaymentsModel",

@@ -27,6 +27,7 @@ from .frames import is_spark, to_frame
 from .jobs import WORKLOADS
 from .results import Evaluation, Mean, Model, Opened, Part, PaymentScores, Scores, Statistics, Tuned
 from .schema import Schema, _schema_file
+from .scorer import PaymentScorer
 
 Listener = Callable[[dict[str, Any]], None]
 _Folder = str | PathLike[str]
@@ -281,6 +282,7 @@ class Job:
             self._workload = {"audit": spec["workload"]}
         self._keeps_fractions = self.kind == "average" and core.keeps_fractions(job)
         self._rounds: _core.Rounds | None = None
+        self._scorers: weakref.WeakSet[PaymentScorer] = weakref.WeakSet()
         #: Who is behind the last mean that was returned.
         self.last: Mean | None = None
         #: The round and the hash of a vector whose call was interrupted.
@@ -623,7 +625,11 @@ class Job:
             linear = Scores(rows, np.array(left["linear"], dtype=np.float64).reshape(-1, 1), [])
             lone = np.array(left["alone"], dtype=np.float64).reshape(-1, 2)
             alone = Scores(lone[:, 0].astype(np.int64), lone[:, 1:], [])
-        return Part(left["model"], Scores(rows, values, []), left.get("reasons"), linear, alone)
+        others = None
+        if left["others"]:
+            others = Scores(rows, np.array(left["others"], dtype=np.float64).reshape(-1, 1), [])
+        scores = Scores(rows, values, [])
+        return Part(left["model"], scores, left.get("reasons"), linear, alone, others)
 
     def payments(
         self,
@@ -645,14 +651,7 @@ class Job:
         given = payments if accounts is None else accounts
         left = self._take_part(given, schema, None, score)
         if "lines" in left:
-            lines = [line for line in left["lines"] if line["row"] is not None]
-            return PaymentScores(
-                np.array([line["row"] for line in lines], dtype=np.int64),
-                np.array([line["score"] for line in lines], dtype=np.float64),
-                [line["id"] for line in lines],
-                np.array([line["alone"] for line in lines], dtype=np.float64),
-                [line["note"] for line in lines],
-            )
+            return PaymentScores._of_lines(left["lines"])
         found = left["scores"]
         if found is None:
             return None
@@ -660,8 +659,23 @@ class Job:
         values = np.array([value for _, value, _ in found], dtype=np.float64)
         return Scores(rows, values, [name for _, _, name in found])
 
+    def scorer(self, token: str | None = None, *, schema: Any = None) -> PaymentScorer:
+        """Opens a scorer for the payments model that this network has trained in this job.
+
+        The call waits until enough banks have joined; they run `quorate party --auto-join --keep-running --jobs 2`. The
+        scorer creates its own jobs, so a closed aggregator needs a creator's `token`, from `quorate token create`.
+        `schema` maps the tables' names and values.
+        """
+        self._check("payments")
+        with _schema_file(schema) as file:
+            scorer = PaymentScorer(self._core.scorer(self.id, token, file))
+        self._scorers.add(scorer)
+        return scorer
+
     def close(self) -> None:
         """Closes the job at this party. It resumes when you open it again."""
+        for scorer in self._scorers:
+            scorer.close()
         if self._rounds is not None:
             self._rounds.close()
             self._rounds = self._pending = None

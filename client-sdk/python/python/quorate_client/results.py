@@ -635,6 +635,17 @@ class PaymentScores(Scores):
     #: Why a payment has no score, or `""`.
     notes: list[str]
 
+    @classmethod
+    def _of_lines(cls, lines: list[dict[str, Any]]) -> PaymentScores:
+        lines = [line for line in lines if line["row"] is not None]
+        return cls(
+            np.array([line["row"] for line in lines], dtype=np.int64),
+            np.array([line["score"] for line in lines], dtype=np.float64),
+            [line["id"] for line in lines],
+            np.array([line["alone"] for line in lines], dtype=np.float64),
+            [line["note"] for line in lines],
+        )
+
 
 @dataclass(frozen=True)
 class Part:
@@ -651,6 +662,8 @@ class Part:
     linear: Scores | None = None
     #: If it does: the rows without a label that a partner lacks, as the label holder's own trees score them.
     alone: Scores | None = None
+    #: The other parties' summed score of each row in `scores`: the feature `(others)` of the last model.
+    others: Scores | None = None
 
     def to_xgboost(self, *, last_model: bool = False) -> Any:
         """Returns this party's boosted trees as an `xgboost.Booster`, or the label holder's last model."""

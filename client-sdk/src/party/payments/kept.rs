@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use quorate_crypto::merkle::Hash;
 use quorate_models::internal::{
-    GainFigures, ListedRows, PaymentFile, PaymentScore, PaymentsModel, PaymentsTraining,
+    CellRule, GainFigures, ListedRows, PaymentFile, PaymentScore, PaymentsModel, PaymentsTraining,
     count_unscored, find_count_sigma, pair_scores,
 };
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::pv4fad::PaymentsJob;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::wire::{decode_own, encode};
+use quorate_protocols::wire::encode;
 use quorate_protocols::workload::PaymentsJobSpec;
 use quorate_runtime::internal::FOREST_DATA;
 use serde::{Deserialize, Serialize};
@@ -39,12 +39,17 @@ pub struct ForestEnd {
     pub(super) network: NetworkFinished,
 }
 
+/// Follows the stored plan of a training with [`CellRule::Sampled`], so that 0.8.0 does not resume it with other cells.
+const SAMPLED: [u8; 1] = [1];
+
 /// Which payments a job queries. It is fixed at the start, because the job's own queries change the ledger.
 #[derive(Serialize, Deserialize)]
 pub(super) struct RunPlan {
     file: Hash,
     /// For each new payment that can be read, why it is not queried.
     left_out: Vec<(usize, String)>,
+    #[serde(skip)]
+    cell_rule: CellRule,
 }
 
 impl RunPlan {
@@ -56,9 +61,20 @@ impl RunPlan {
         file: &PaymentFile,
     ) -> Result<(Self, Vec<String>), PartyError> {
         let model = if spec.only_scores() { load_model(store, job).await? } else { None };
+        Self::for_model(store, job, spec, model.as_ref(), file).await
+    }
+
+    /// As [`RunPlan::make`], with the `model` of a job that only scores.
+    pub(super) async fn for_model(
+        store: &Store,
+        job: &Manifest,
+        spec: &PaymentsJobSpec,
+        model: Option<&PaymentsModel>,
+        file: &PaymentFile,
+    ) -> Result<(Self, Vec<String>), PartyError> {
         // A file that also has the training's days would spend the limits on those.
         let (old, asked): (Vec<_>, Vec<_>) = file.list_asked().partition(|(place, payment)| {
-            file.new[*place].label.is_some() && model.as_ref().is_some_and(|m| m.covers(payment))
+            file.new[*place].label.is_some() && model.is_some_and(|m| m.covers(payment))
         });
         let payments = Vec::from_iter(asked.iter().map(|(_, payment)| *payment));
         let excess = find_excess(store, job, spec.queries, &payments).await?;
@@ -67,7 +83,14 @@ impl RunPlan {
         let why = "the payment has a label and is not newer than the training";
         let old = old.into_iter().map(|(place, _)| (place, why.to_owned()));
         let excess = asked.iter().zip(excess).filter_map(|((place, _), why)| Some((*place, why?)));
-        Ok((Self { file: file.digest(), left_out: old.chain(excess).collect() }, warnings))
+        let left_out = old.chain(excess).collect();
+        Ok((Self { file: file.digest(), left_out, cell_rule: CellRule::Sampled }, warnings))
+    }
+
+    fn decode(stored: &[u8]) -> Result<Self, StoreError> {
+        let (plan, mark) = postcard::take_from_bytes(stored).map_err(|_| StoreError::BadNumber)?;
+        let cell_rule = if mark == SAMPLED { CellRule::Sampled } else { CellRule::AnyPayment };
+        Ok(Self { cell_rule, ..plan })
     }
 
     /// Returns the plan of a job that has begun, and fails if that is for another file.
@@ -78,7 +101,7 @@ impl RunPlan {
     ) -> Result<Option<Self>, PartyError> {
         let stored = store.get_record(FOREST_DATA, &locate_run(job, "plan")).await?;
         let Some(stored) = stored else { return Ok(None) };
-        let plan: Self = decode_own(&stored).map_err(|_| StoreError::BadNumber)?;
+        let plan = Self::decode(&stored)?;
         if plan.file == file.digest() {
             return Ok(Some(plan));
         }
@@ -87,27 +110,34 @@ impl RunPlan {
         Err(PartyError::Config(why.to_owned()))
     }
 
-    /// Returns a line for each new payment, with a note unless the job queries it.
+    /// Returns the job's plan, and stores it if it is new.
     pub(super) async fn begin(
         store: &Store,
         job: &Manifest,
         spec: &PaymentsJobSpec,
         file: &PaymentFile,
-    ) -> Result<Vec<PaymentScore>, PartyError> {
-        let plan = match Self::find(store, job, file).await? {
-            Some(plan) => plan,
-            None => {
-                let (plan, _) = Self::make(store, job, spec, file).await?;
-                let key = locate_run(job, "plan");
-                store.commit(Batch::new().put_record(FOREST_DATA, &key, encode(&plan))).await?;
-                plan
-            }
-        };
-        let mut lines = file.list_lines();
-        for (place, why) in plan.left_out {
-            lines.get_mut(place).into_iter().for_each(|line| line.note.clone_from(&why));
+    ) -> Result<Self, PartyError> {
+        if let Some(plan) = Self::find(store, job, file).await? {
+            return Ok(plan);
         }
-        Ok(lines)
+        let (plan, _) = Self::make(store, job, spec, file).await?;
+        let mut record = encode(&plan);
+        if spec.is_by_accounts() {
+            record.extend(SAMPLED);
+        }
+        store
+            .commit(Batch::new().put_record(FOREST_DATA, &locate_run(job, "plan"), record))
+            .await?;
+        Ok(plan)
+    }
+
+    /// Returns a line for each new payment, with a note unless the job queries it.
+    pub(super) fn list_lines(&self, file: &PaymentFile) -> Vec<PaymentScore> {
+        let mut lines = file.list_lines();
+        for (place, why) in &self.left_out {
+            lines.get_mut(*place).into_iter().for_each(|line| line.note.clone_from(why));
+        }
+        lines
     }
 }
 
@@ -139,7 +169,7 @@ fn locate_model(job: &Manifest, format: u32) -> String {
 }
 
 async fn load_model(store: &Store, job: &Manifest) -> Result<Option<PaymentsModel>, StoreError> {
-    for format in [PaymentsModel::FORMAT, 1] {
+    for format in (1..=PaymentsModel::FORMAT).rev() {
         if let Some(stored) = store.get_record(FOREST_DATA, &locate_model(job, format)).await? {
             return PaymentsModel::decode(format, &stored)
                 .map(Some)
@@ -173,9 +203,10 @@ pub(super) async fn run(
     mut file: PaymentFile,
 ) -> Result<ForestEnd, PartyError> {
     let (party, store, manifest) = (run.party, &run.party.store, &*run.manifest);
-    let mut lines = RunPlan::begin(store, manifest, spec, &file).await?;
+    let plan = RunPlan::begin(store, manifest, spec, &file).await?;
+    let mut lines = plan.list_lines(&file);
     let asked = file.list_asked().filter(|(place, _)| lines[*place].note.is_empty());
-    let queries = group_queries(&job, asked)?;
+    let queries = group_queries(job.queries, asked)?;
     let (identity, of, own) = (Arc::clone(&party.keys.identity), job.clone(), spec.clone());
     let rules = load_rules(store, manifest).await?;
     let prepared = off_thread(move || {
@@ -184,7 +215,8 @@ pub(super) async fn run(
             true => (None, ListedRows::default()),
             false => {
                 let (training, listed) =
-                    PaymentsTraining::new(&mut file, (&own, &of), seeds, rules).map_err(unfit)?;
+                    PaymentsTraining::new(&mut file, (&own, &of), seeds, rules, plan.cell_rule)
+                        .map_err(unfit)?;
                 (Some(training), listed)
             }
         };
@@ -193,6 +225,11 @@ pub(super) async fn run(
     let prepared = report_while(party, "training the network's own model", prepared).await?;
     let (rows, training, file) = super::leave_if_unfit(run, prepared).await?;
     let mut course = NetworkRun::open(run, job, keys, Arc::clone(&rows)).await?;
+    // A run that only delivers its scores again must not replace the model of an earlier version.
+    let training = match training {
+        Some(training) if load_model(store, manifest).await?.is_none() => Some(training),
+        _ => None,
+    };
     let model = match (course.train().await?, training) {
         (None, _) => None,
         (Some(_), None) => Some(Arc::new(require_model(store, manifest).await?)),
@@ -248,4 +285,20 @@ pub(super) async fn run(
         warning.iter().chain(&gain).for_each(|event| run.party.report(event));
     }
     Ok(ForestEnd { outcome, model, lines, network })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_training_keeps_the_cells_of_the_version_that_began_it() {
+        let earlier = [&[7; 32][..], &[1, 3, 2], b"no"].concat();
+        let current = [&earlier[..], &SAMPLED].concat();
+        for (stored, rule) in [(earlier, CellRule::AnyPayment), (current, CellRule::Sampled)] {
+            let plan = RunPlan::decode(&stored).unwrap();
+            assert_eq!(plan.left_out, [(3, "no".to_owned())]);
+            assert_eq!((plan.file, plan.cell_rule), (Hash([7; 32]), rule));
+        }
+    }
 }

@@ -180,7 +180,7 @@ impl<'a> LabelJob<'a> {
     ) -> Result<(Vec<PaymentScore>, Vec<Option<PaymentRating>>), PartyError> {
         let (store, job) = (&self.run.job.party.store, &self.run.job.manifest);
         let ratings = require_model(store, job).await?.rate(file).map_err(unfit)?;
-        Ok((RunPlan::begin(store, job, &self.spec, file).await?, ratings))
+        Ok((RunPlan::begin(store, job, &self.spec, file).await?.list_lines(file), ratings))
     }
 
     /// At the network, returns for each payment why a query would now exceed a limit.

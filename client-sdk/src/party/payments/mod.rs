@@ -14,8 +14,12 @@ mod network;
 mod once;
 mod plan;
 mod presence;
+mod query_queue;
 pub(super) mod rules;
+pub(super) mod scorer;
+mod standing_job;
 mod stored_role;
+mod succession;
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use quorate_protocols::wire::Name;
 
 use super::super::event::elapsed_ms;
 use super::super::job::JoinedJob;
-use super::super::{PartyError, PartyEvent};
+use super::super::{Compiled, PartyError, PartyEvent};
 use super::charges::require_charges;
 use super::limits::book_accounts;
 use super::plan::{PlannedQuery, QueryRows, TrainingRows, VERSION};
@@ -56,7 +56,7 @@ struct Flight {
 /// One run of the network.
 pub(super) struct NetworkRun<'a> {
     joined: &'a JoinedJob<'a>,
-    role: StoredRole<'a, NetworkJob>,
+    pub(super) role: StoredRole<'a, NetworkJob>,
     rows: Arc<TrainingRows>,
     keys: Arc<PreparedJobKey>,
     job: PaymentsJob,
@@ -70,6 +70,8 @@ pub(super) struct NetworkRun<'a> {
     /// Queries that will not be answered, and why.
     failed: BTreeMap<u64, String>,
     outcome: Option<Outcome>,
+    /// Whether queries arrive while the job runs, and cannot wait for a silent bank to be left out.
+    pub(super) is_standing: bool,
 }
 
 fn world<'a>(
@@ -85,11 +87,11 @@ fn world<'a>(
     }
 }
 
-fn describe_absence(party: &Name) -> String {
+pub(super) fn describe_absence(party: &Name) -> String {
     format!("{party} did not answer in time")
 }
 
-fn describe_refusal(rejection: &Rejection) -> String {
+pub(super) fn describe_refusal(rejection: &Rejection) -> String {
     format!("the query was refused: {}", rejection.detail)
 }
 
@@ -121,11 +123,17 @@ impl<'a> NetworkRun<'a> {
             flying: BTreeMap::new(),
             failed: BTreeMap::new(),
             outcome: None,
+            is_standing: false,
         })
     }
 
     pub(super) const fn machine(&self) -> &NetworkJob {
         self.role.machine()
+    }
+
+    /// Returns whether the key was made without a bank, or the bank was left out since.
+    pub(super) fn lacks(&self, bank: &Name) -> bool {
+        self.machine().lost().contains(bank) || self.job.bank(bank).is_err()
     }
 
     /// Trains, and returns whether each training payment counts. `None` if the job ends before.
@@ -254,7 +262,7 @@ impl<'a> NetworkRun<'a> {
 
     /// Handles a message and goes on as far as that leads. A bank whose own bytes are wrong is left
     /// out while that is possible.
-    async fn take(
+    pub(super) async fn take(
         &mut self,
         message: RelayedMessage,
         letter: Option<u64>,
@@ -265,6 +273,7 @@ impl<'a> NetworkRun<'a> {
             self.role.mailbox().close(Some(rejection.clone())).await?;
             return Err(rejection.into());
         }
+        let is_release = matches!(message, RelayedMessage::Released(..));
         let stepped = self.step(move |machine, cx, world| machine.handle(cx, world, &message));
         let (next, said) = stepped.await??;
         let culprits: Vec<Name> = said.iter().flat_map(culprits).collect();
@@ -272,29 +281,36 @@ impl<'a> NetworkRun<'a> {
         for bank in culprits {
             self.lose(&bank).await?;
         }
+        if self.is_standing && is_release {
+            let stepped = self.step(|machine, _, world| machine.ask_own_banks(world));
+            let (next, said) = stepped.await??;
+            self.commit(next, said, None, Batch::new()).await?;
+        }
         self.advance().await
     }
 
-    async fn commit(
+    /// Boxed, because an unoptimised build copies this large future onto the stack of every caller.
+    fn commit(
         &mut self,
         next: NetworkJob,
         said: Vec<PaymentsOutput>,
         letter: Option<u64>,
         also: Batch,
-    ) -> Result<(), PartyError> {
-        match self.role.commit(next, said, letter, also).await? {
-            Committed::Done => Ok(()),
-            // The network's machine charges nothing.
-            Committed::Spent(rejection) => Err(rejection.into()),
-        }
+    ) -> Compiled<'_, ()> {
+        Box::pin(async move {
+            match self.role.commit(next, said, letter, also).await? {
+                Committed::Done => Ok(()),
+                // The network's machine charges nothing.
+                Committed::Spent(rejection) => Err(rejection.into()),
+            }
+        })
     }
 
     async fn lose(&mut self, bank: &Name) -> Result<(), PartyError> {
-        let machine = self.role.machine();
-        if machine.lost().contains(bank) || self.job.bank(bank).is_err() {
+        if self.lacks(bank) {
             return Ok(());
         }
-        let (next, said) = machine.clone().lose(bank)?;
+        let (next, said) = self.machine().clone().lose(bank)?;
         self.commit(next, said, None, Batch::new()).await
     }
 
@@ -313,7 +329,8 @@ impl<'a> NetworkRun<'a> {
             let lost = self.role.machine().lost().iter().cloned().collect();
             let phase = format!("{phase:?}").to_lowercase();
             // A scoring job begins as trained.
-            if !self.rows.listed.sides.is_empty() || self.phase != VersionPhase::Trained {
+            let is_news = !self.rows.listed.sides.is_empty() || self.phase != VersionPhase::Trained;
+            if is_news && !self.is_standing {
                 self.role.party.report(&PartyEvent::Phase { phase, lost });
             }
         }
@@ -330,9 +347,7 @@ impl<'a> NetworkRun<'a> {
             if self.flying.len() >= QUERIES {
                 break;
             }
-            let is_away =
-                |bank: &&Name| self.machine().lost().contains(bank) || self.job.bank(bank).is_err();
-            if let Some(bank) = planned.banks.iter().find(is_away) {
+            if let Some(bank) = planned.banks.iter().find(|bank| self.lacks(bank)) {
                 self.failed.insert(query, describe_absence(bank));
                 continue;
             }
@@ -343,11 +358,15 @@ impl<'a> NetworkRun<'a> {
                 continue;
             }
             // What a query from before a restart waits for was stored then.
-            if !self.machine().has_asked(query)
-                && let Err(rejection) = self.ask(query, planned, questions).await?
-            {
-                self.failed.insert(query, rejection.detail);
-                continue;
+            if !self.machine().has_asked(query) {
+                let rows = (questions.rows)(planned)?;
+                let accounts = questions.accounts.map(|list| list(planned)).unwrap_or_default();
+                if let Err(rejection) =
+                    self.ask(query, planned.banks.clone(), rows, &accounts).await?
+                {
+                    self.failed.insert(query, rejection.detail);
+                    continue;
+                }
             }
             self.flying.insert(query, Flight { since: Instant::now(), again: None });
         }
@@ -355,13 +374,13 @@ impl<'a> NetworkRun<'a> {
     }
 
     /// Stores a query together with its count in the ledger, unless that refuses.
-    async fn ask(
+    pub(super) async fn ask(
         &mut self,
         query: u64,
-        planned: &PlannedQuery,
-        questions: &Questions<'_>,
+        banks: [Name; 2],
+        asked: QueryRows,
+        accounts: &[String],
     ) -> Result<Result<(), Rejection>, PartyError> {
-        let (banks, asked) = (planned.banks.clone(), (questions.rows)(planned)?);
         let stepped = self.step(move |machine, cx, world| match asked {
             QueryRows::Open(rows) => machine.query(cx, world, query, banks.each_ref(), rows),
             QueryRows::Strict(rows, rule) => {
@@ -369,8 +388,7 @@ impl<'a> NetworkRun<'a> {
             }
         });
         let (next, said) = stepped.await??;
-        let accounts = questions.accounts.map(|list| list(planned)).unwrap_or_default();
-        let (_turn, booked) = match book_accounts(self.joined, &accounts).await {
+        let (_turn, booked) = match book_accounts(self.joined, accounts).await {
             Ok(booking) => booking,
             Err(BudgetError::Refused(rejection)) => return Ok(Err(rejection)),
             Err(BudgetError::Store(error)) => return Err(error.into()),

@@ -99,7 +99,7 @@ pub(super) async fn run(
         }
         scored.truncate(score.min(usize::try_from(of.queries.total).unwrap_or(usize::MAX)));
         scored.sort_unstable();
-        let queries = group_queries(&of, scored.into_iter().map(|row| (row, &all[row])))?;
+        let queries = group_queries(of.queries, scored.into_iter().map(|row| (row, &all[row])))?;
         Ok((Arc::new(rows), training, seeds, queries, all))
     });
     let planned = report_while(run.party, "training the network's own model", planned).await?;

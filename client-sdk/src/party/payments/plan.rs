@@ -9,6 +9,7 @@ use quorate_protocols::pv4fad::network::{PaymentLayout, PaymentQuery, Reaching};
 use quorate_protocols::pv4fad::{MAX_QUERY_ROWS, PaymentsJob};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
+use quorate_protocols::workload::QueryLimits;
 use rand_chacha::ChaCha20Rng;
 
 use super::super::PartyError;
@@ -53,14 +54,14 @@ pub(super) struct PlannedQuery {
 
 /// Groups payments into queries, whose positions are their numbers.
 pub(super) fn group_queries<'a>(
-    job: &PaymentsJob,
+    limits: QueryLimits,
     payments: impl Iterator<Item = (usize, &'a Payment)>,
 ) -> Result<Vec<PlannedQuery>, Rejection> {
     let mut pairs: BTreeMap<[Name; 2], Vec<usize>> = BTreeMap::new();
     for (row, payment) in payments {
         pairs.entry(find_sides(payment)?.banks).or_default().push(row);
     }
-    let window = usize::try_from(job.queries.per_window).unwrap_or(usize::MAX);
+    let window = usize::try_from(limits.per_window).unwrap_or(usize::MAX);
     let most = MAX_QUERY_ROWS.min(window).max(1);
     let queries = pairs.iter().flat_map(|(banks, rows)| {
         rows.chunks(most).map(|rows| PlannedQuery { banks: banks.clone(), rows: rows.to_vec() })

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::super::calls::CallReply;
 use super::super::state::AGGREGATOR;
-use super::super::{PartyCore, PartyError, PartyEvent};
+use super::super::{Compiled, PartyCore, PartyError, PartyEvent};
 use super::mailbox::Mailbox;
 use crate::accountant::BudgetError;
 use crate::api::Hex32;
@@ -31,7 +31,7 @@ use crate::transport::CallError;
 /// Kind of the records with what is still to be sent, by job and number.
 pub(super) const OUT: &str = "payments-out";
 /// What is not taken now is sent again after so long.
-const AGAIN: Duration = Duration::from_millis(300);
+pub(super) const AGAIN: Duration = Duration::from_millis(300);
 
 /// An output of a bank's or the network's machine.
 pub(super) type PaymentsOutput = Output<RelayedMessage, Keep>;
@@ -308,7 +308,12 @@ impl<'a, M: Pieces> StoredRole<'a, M> {
         sent: &SendOutcome,
     ) -> Result<RelayDelivery, PartyError> {
         let wait = if matches!(sent, SendOutcome::Later) { wait.min(AGAIN) } else { wait };
-        self.mailbox().collect(self.counters().handled, wait).await
+        self.listen(wait).await
+    }
+
+    /// As [`StoredRole::collect`], but the role can go on sending while the request waits.
+    pub(super) fn listen(&self, wait: Duration) -> Compiled<'a, RelayDelivery> {
+        Box::pin(self.mailbox().collect(self.counters().handled, wait))
     }
 
     /// The message in a letter; a letter that is none is stored as handled, so that it is erased.

@@ -1,6 +1,6 @@
-//! Implements the rule by which noisy counts become lifts: only the part of a count beyond its noise is a signal.
+//! Implements the rule by which the forest's noisy counts become lifts: only the part of a count beyond its noise is a signal.
 //!
-//! Source: `docs/spec/payments.md`, "By accounts". The forest applies the same rule from node to node.
+//! Source: `docs/spec/payments.md`, "The paper's forest".
 
 use super::{BITS, CLASSES, LABELS, ONE};
 
@@ -75,24 +75,6 @@ impl ClassShares {
     }
 }
 
-/// Returns the lift of each severity on one side, in the method by accounts.
-///
-/// `rows` are the side's normal and anomalous rows, and `counts` their opened counts, whose noise has the deviation `sigma`.
-#[must_use]
-pub fn find_lifts(
-    rows: [u64; LABELS],
-    counts: [[i64; BITS]; LABELS],
-    sigma: f64,
-) -> [f64; CLASSES] {
-    let label = |rows: u64, bits: [i64; BITS]| LabelCounts {
-        rows: rows as f64,
-        bits: bits.map(|count| count as f64),
-        variance: sigma * sigma,
-    };
-    let ([normal, anomalous], [of_normal, of_anomalous]) = (rows, counts);
-    ClassShares::estimate([label(normal, of_normal), label(anomalous, of_anomalous)]).list_lifts()
-}
-
 /// Returns the score whose odds are `lift` times those of `score`. A score of 1 is [`ONE`].
 #[must_use]
 pub fn lift_score(score: u64, lift: f64) -> u64 {
@@ -105,6 +87,20 @@ pub fn lift_score(score: u64, lift: f64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns the lifts at the root of a forest, from the opened `counts` of its normal and its anomalous `rows`.
+    fn find_lifts(
+        rows: [u64; LABELS],
+        counts: [[i64; BITS]; LABELS],
+        sigma: f64,
+    ) -> [f64; CLASSES] {
+        let count_label = |label: usize| LabelCounts {
+            rows: rows[label] as f64,
+            bits: counts[label].map(|count| count as f64),
+            variance: sigma * sigma,
+        };
+        ClassShares::estimate([0, 1].map(count_label)).list_lifts()
+    }
 
     #[test]
     fn a_lift_is_the_part_of_a_count_beyond_its_noise() {

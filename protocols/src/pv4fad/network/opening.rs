@@ -178,6 +178,44 @@ impl NetworkJob {
         Ok(outputs)
     }
 
+    /// Asks for the shares of each newly released query, so that no silent bank delays the payments of other banks.
+    ///
+    /// The query's own banks have just answered. If they are too few, all banks are asked, and the first shares open it.
+    ///
+    /// # Errors
+    /// If the kept ciphertexts are missing.
+    #[doc(hidden)]
+    pub fn ask_own_banks(
+        mut self,
+        world: &NetworkTools<'_>,
+    ) -> Result<(Self, Vec<NetworkOutput>), Rejection> {
+        let needed = self.job.threshold as usize;
+        let present = self.present();
+        let mut outputs = Vec::new();
+        for query in self.queries.values_mut().filter_map(NetworkQuery::open_mut) {
+            let Some(opening) = query.opening.as_mut().filter(|opening| opening.asked.is_empty())
+            else {
+                continue;
+            };
+            let fields = &query.table.fields;
+            let mut own_banks = present.clone();
+            own_banks.retain(|bank| *bank == fields.ordering || *bank == fields.beneficiary);
+            if own_banks.len() >= needed {
+                opening.ask(world, &own_banks, needed, &mut outputs)?;
+            } else {
+                opening.ask(world, &present, present.len(), &mut outputs)?;
+            }
+        }
+        Ok((self, outputs))
+    }
+
+    /// Returns whether the authority has released a query that is not open yet.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_released(&self, query: u64) -> bool {
+        self.open_query(query).is_some_and(|query| query.opening.is_some())
+    }
+
     /// The opening of a release.
     fn opening_of(&mut self, release: &Hash) -> Option<&mut OpeningProgress> {
         let queries = self.queries.values_mut();

@@ -1,0 +1,239 @@
+//! Implements the network's scorer, which scores payments as they arrive.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_crypto::merkle::Hash;
+use quorate_models::internal::{
+    PaymentFile, PaymentRating, PaymentScore, PaymentsModel, PaymentsSource, plan_scoring,
+};
+use quorate_protocols::internal::{ForestLedger, PaymentsKind};
+use quorate_protocols::job::Manifest;
+use quorate_protocols::rejection::Rejection;
+use quorate_protocols::workload::{PaymentsJobSpec, Workload};
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout_at};
+
+use super::super::{Compiled, DataSource, Party, PartyError, PartyEvent, off_thread};
+use super::kept::{RunPlan, require_model, unfit};
+use super::limits::name_accounts;
+use super::plan::{PlannedQuery, group_queries, tabulate};
+use super::query_queue::{Answer, QueryQueue, QueuedQuery};
+use super::succession::Succession;
+use crate::api::JobSpec;
+use crate::payments::record::Payment;
+use crate::service::Service;
+use crate::vectors::EngineError;
+
+/// How long a new job waits for a bank that is late. An idle bank looks for jobs every five seconds.
+const BANK_WAIT_SECONDS: f64 = 10.0;
+/// Longer timeouts count as this one, which the clock can add.
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(86_400);
+
+/// Scores payments with the banks as they arrive: see [`Party::scorer`]. Several tasks may call it at once.
+#[non_exhaustive]
+pub struct PaymentScorer {
+    party: Party,
+    training: Manifest,
+    spec: PaymentsJobSpec,
+    model: Arc<PaymentsModel>,
+    queue: Arc<QueryQueue>,
+    /// Dropping it ends the jobs.
+    is_open: oneshot::Sender<()>,
+    succession: JoinHandle<()>,
+}
+
+impl Party {
+    /// Opens a scorer for the model that this network has kept from the job `training`, and waits until enough banks have joined.
+    ///
+    /// The scorer creates its own scoring jobs, so a closed aggregator needs a creator's `token`. The banks run
+    /// `quorate party --auto-join --keep-running --jobs 2`.
+    ///
+    /// ```no_run
+    /// # use quorate_client::{Party, PartyError, payments::record::Payment};
+    /// # async fn example(party: Party, training: quorate_crypto::merkle::Hash, token: &str, payment: Payment)
+    /// # -> Result<(), PartyError> {
+    /// let scorer = party.scorer(training, Some(token)).await?;
+    /// let lines = scorer.score(&[payment], &[], std::time::Duration::from_secs(1)).await?;
+    /// println!("{:?} {}", lines[0].score, lines[0].note);
+    /// scorer.close().await;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`PartyError::Config`] if this store has no such model; otherwise why the first job did not begin.
+    pub async fn scorer(
+        &self,
+        training: Hash,
+        token: Option<&str>,
+    ) -> Result<PaymentScorer, PartyError> {
+        PaymentScorer::open(self, training, token).await
+    }
+}
+
+impl PaymentScorer {
+    fn open<'a>(party: &'a Party, training: Hash, token: Option<&'a str>) -> Compiled<'a, Self> {
+        Box::pin(async move {
+            let unknown = || {
+                unfit(format!(
+                    "{} has not trained a payments model as the network of job {training}; pass the id from \
+                     `quorate job create --payments`, and use the store of that training",
+                    party.name()
+                ))
+            };
+            let manifest = party.inner.find_joined(training).await?.ok_or_else(unknown)?;
+            let Workload::Payments(spec) = manifest.workload.clone() else { return Err(unknown()) };
+            if spec.kind() != PaymentsKind::Training || spec.network != *party.name() {
+                return Err(unknown());
+            }
+            let forest = ForestLedger::identify(&manifest).ok_or_else(unknown)?;
+            let model = Arc::new(require_model(&party.inner.store, &manifest).await?);
+
+            let mut creator = Service::at(&party.inner.aggregator_url)?;
+            if let Some(token) = token {
+                creator = creator.showing(&token.trim().parse().map_err(unfit)?)?;
+            }
+            let title = format!("standing scorer of the forest {:.12}", forest.to_string());
+            let scoring = plan_scoring(&title, &manifest, spec.to_scoring(forest));
+            let scoring = JobSpec { collect_seconds: BANK_WAIT_SECONDS, ..scoring };
+
+            let queue = Arc::new(QueryQueue::default());
+            let (first_job, has_begun) = oneshot::channel();
+            let (is_open, closed) = oneshot::channel();
+            let succession =
+                Succession::new(party.clone(), creator, scoring, Arc::clone(&queue), first_job);
+            let succession = crate::ports::spawn(succession.run(closed));
+            has_begun.await.map_err(|_| EngineError::Interrupted)??;
+            let party = party.clone();
+            Ok(Self { party, training: manifest, spec, model, queue, is_open, succession })
+        })
+    }
+
+    /// Returns a line for each of the `payments`, after `timeout` at the latest.
+    ///
+    /// A line without a `score` has a `note`. Pass the payers' `earlier` payments of the day to get the scores of a file that has
+    /// them all. Those cost no query.
+    ///
+    /// # Errors
+    /// Failures of the store. An absent bank or service is no error.
+    pub async fn score(
+        &self,
+        payments: &[Payment],
+        earlier: &[Payment],
+        timeout: Duration,
+    ) -> Result<Vec<PaymentScore>, PartyError> {
+        let file = PaymentFile::of_request(payments, earlier, &self.spec.banks);
+        let mut lines = self.score_file(file, Instant::now(), timeout).await?;
+        lines.truncate(payments.len());
+        Ok(lines)
+    }
+
+    /// As [`PaymentScorer::score`], for the rows of a table. Its column `history_only` marks the earlier payments.
+    ///
+    /// # Errors
+    /// [`PartyError::Config`] if the table cannot be read or lacks a column; failures of the store.
+    pub async fn score_table(
+        &self,
+        table: DataSource,
+        timeout: Duration,
+    ) -> Result<Vec<PaymentScore>, PartyError> {
+        let start = Instant::now();
+        let banks = self.spec.banks.clone();
+        let read = off_thread(move || {
+            let DataSource { origin, options, own: mapping, .. } = &table;
+            PaymentsSource { origin, options, mapping }.read_request(&banks)
+        });
+        let (file, notes) = read.await?.map_err(unfit)?;
+        self.warn(notes);
+        self.score_file(file, start, timeout).await
+    }
+
+    /// Ends the scorer's jobs, and waits until their payments and key shares are erased. Dropping it does not wait.
+    pub async fn close(self) {
+        drop(self.is_open);
+        let _ = self.succession.await;
+    }
+
+    fn warn(&self, warnings: Vec<String>) {
+        warnings.into_iter().for_each(|detail| self.party.report(&PartyEvent::DataNote { detail }));
+    }
+
+    fn score_file(
+        &self,
+        file: PaymentFile,
+        start: Instant,
+        timeout: Duration,
+    ) -> Compiled<'_, Vec<PaymentScore>> {
+        Box::pin(async move {
+            let store = &self.party.inner.store;
+            let (plan, warnings) =
+                RunPlan::for_model(store, &self.training, &self.spec, Some(&self.model), &file)
+                    .await?;
+            self.warn(warnings);
+            let model = Arc::clone(&self.model);
+            let (ratings, file) = off_thread(move || (model.rate(&file), file)).await?;
+            let ratings = ratings.map_err(unfit)?;
+            let mut lines = plan.list_lines(&file);
+            for (line, rating) in lines.iter_mut().zip(&ratings) {
+                line.alone = rating.map(|rating| rating.alone);
+            }
+
+            let asked = file.list_asked().filter(|(place, _)| lines[*place].note.is_empty());
+            let planned = group_queries(self.spec.queries, asked)?;
+            let queries = planned.iter().map(|query| self.prepare(query, &file, &ratings));
+            let queries = queries.collect::<Result<Vec<_>, _>>()?;
+            let answers = Vec::from_iter(queries.iter().map(|query| query.answer.subscribe()));
+            self.queue.add(queries);
+
+            let deadline = start + timeout.min(LONGEST_TIMEOUT);
+            for (query, answer) in planned.iter().zip(answers) {
+                let scores = self.wait_for(answer, deadline).await;
+                for (place, row) in query.rows.iter().enumerate() {
+                    match &scores {
+                        Ok(scores) => lines[*row].score = scores.get(place).copied(),
+                        Err(why) => lines[*row].note.clone_from(why),
+                    }
+                }
+            }
+            Ok(lines)
+        })
+    }
+
+    fn prepare(
+        &self,
+        planned: &PlannedQuery,
+        file: &PaymentFile,
+        ratings: &[Option<PaymentRating>],
+    ) -> Result<QueuedQuery, Rejection> {
+        let mut rows = Vec::new();
+        let mut accounts = Vec::new();
+        for row in planned.rows.iter().copied() {
+            if let (Ok(payment), Some(rating)) = (&file.new[row].payment, ratings[row]) {
+                rows.push(tabulate(payment, rating.by_pair)?);
+                accounts.extend(name_accounts(payment, self.model.rules));
+            }
+        }
+        let answer = watch::Sender::new(Answer::Queued);
+        Ok(QueuedQuery { banks: planned.banks.clone(), rows, accounts, answer })
+    }
+
+    /// Returns the scores of a query, or the note of its payments.
+    async fn wait_for(
+        &self,
+        mut answer: watch::Receiver<Answer>,
+        deadline: Instant,
+    ) -> Result<Vec<f64>, String> {
+        let is_final = |answer: &Answer| matches!(answer, Answer::Scored(_) | Answer::Failed(_));
+        let is_late = timeout_at(deadline, answer.wait_for(is_final)).await.is_err();
+        let awaited = match answer.borrow().clone() {
+            Answer::Scored(scores) => return Ok(scores),
+            Answer::Failed(why) => return Err(why),
+            _ if !is_late => return Err("the scoring job ended first".to_owned()),
+            Answer::Awaits(role) => role,
+            Answer::Queued => self.queue.explain_wait(),
+        };
+        Err(format!("the timeout passed while the query waited for {awaited}"))
+    }
+}
