@@ -90,7 +90,7 @@ def score_singly(
     return scores, {"median_ms": median, "p99_ms": high, "most_ms": longest, "cpu_s": tenths}
 
 
-def measure_batches(scorer: quorate.PaymentScorer, payments: pd.DataFrame) -> dict[int, float]:
+def measure_batches(scorer: quorate.PaymentScorer, payments: pd.DataFrame) -> dict[int, int]:
     """Returns the payments per second for each size of a call."""
     rates = {}
     for size in BATCHES:
@@ -138,7 +138,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--payments", type=int, default=20_000, help="single payments to score")
     count = parser.parse_args().payments
-    with tempfile.TemporaryDirectory() as folder, Services(Path(binary.path()), Path(folder)) as services:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        Services(Path(binary.path()), Path(folder)) as services,
+    ):
         print(json.dumps(measure_all(services, count)))
 
 

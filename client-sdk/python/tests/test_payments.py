@@ -93,7 +93,7 @@ def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
             file = network.open(scoring).payments(payments=new)
 
             # As after `--retain`.
-            binary.run("job", "delete", training.id, "--aggregator", q.aggregator_url)
+            binary.run("job", "delete", training.id, "--yes", "--aggregator", q.aggregator_url)
             with quorate.Job(network._open.core, training.id).scorer() as scorer:
                 for row in range(len(new)):
                     until_now = new[: row + 1].assign(history_only=[1] * row + [0])

@@ -49,16 +49,6 @@ def test_three_parties_train_over_their_columns():
     assert scored["default"].isna().all() and len(scored) == 100
     truth = late[scored.index]
     assert roc_auc_score(truth, lender.scores.values[:, 0]) > 0.85
-    check_local_scores(lender, table)
-
-
-def check_local_scores(lender, table):
-    """The stacked model and the partners' summed score give the job's scores."""
-    xgboost = pytest.importorskip("xgboost")
-    stacked = lender.to_xgboost(last_model=True)
-    known = table.iloc[lender.others.rows].assign(**{"(others)": lender.others.values[:, 0]})
-    found = stacked.predict(xgboost.DMatrix(known[stacked.feature_names].astype(float)))
-    np.testing.assert_allclose(found, lender.scores.values[:, 0], atol=1e-5)
 
 
 def test_each_party_keeps_its_trees_as_xgboost_reads_them():
@@ -88,7 +78,6 @@ def test_each_party_keeps_its_trees_as_xgboost_reads_them():
     # The AUC is 0.99 with a standard deviation of 0.01. The lender's own columns give 0.5.
     assert roc_auc_score(late[lender.scores.rows], lender.scores.values[:, 0]) > 0.8
     assert lender.to_xgboost(last_model=True).feature_names == ["limit_bal", "age", "(others)"]
-    check_local_scores(lender, rows)
     scored = xgboost.DMatrix(rows.loc[bureau.reasons["rows"], columns["bureau"]].astype(float))
     expected = bureau.to_xgboost().predict(scored, pred_contribs=True)
     assert np.abs(expected).max() > 0.01

@@ -45,3 +45,23 @@ def test_schemas_make_a_job_and_the_default_quorum_works():
     payments = tomllib.loads((EXAMPLES / "payments.toml").read_text())["payments"]
     with quorate.local(parties=1, authorities=1) as q:
         assert q.create(spec) != q.create(quorate.Payments(payments, parties=6))
+
+
+@pytest.mark.parametrize(("model", "rounds"), [("logistic", 1), ("boost", 9)])
+def test_the_stacked_model_and_the_partners_score_give_the_jobs_scores(model, rounds):
+    xgboost = pytest.importorskip("xgboost")
+    tables = {name: table[:900] for name, table in zip(FIRMS, read_tables(), strict=True)}
+    schemas = {
+        name: quorate.Schema.infer(table, "bad" if name == "lender" else None, identifiers=["id"])
+        for name, table in tables.items()
+    }
+    tables["lender"] = tables["lender"].assign(bad=lambda rows: rows["bad"].mask(rows.index < 50))
+    with quorate.local(FIRMS) as q:
+        job = q.create(quorate.Vertical(schemas, parties=3, model=model, rounds=rounds))
+        lender, bureau, _ = q.run(lambda party: party.open(job).vertical(tables[party.name]))
+    assert bureau.others is None and len(set(lender.others.values[:, 0])) > 5
+    known = tables["lender"].iloc[lender.others.rows]
+    known = known.assign(**{"(others)": lender.others.values[:, 0]})
+    stacked = lender.to_xgboost(last_model=True)
+    found = stacked.predict(xgboost.DMatrix(known[stacked.feature_names]))
+    np.testing.assert_allclose(found, lender.scores.values[:, 0], atol=1e-5)

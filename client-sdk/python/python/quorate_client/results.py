@@ -671,7 +671,10 @@ class Part:
 
         trees = self.document.get("last_model" if last_model else "xgboost")
         if trees is None:
-            raise ValueError("this part has no such trees; train with model = {'boost': {}}")
+            raise ValueError(
+                "this part has no such trees; train with model = {'boost': {}}, or for a linear model's "
+                "last model with vertical_edition = 2 and two classes"
+            )
         booster = xgboost.Booster()
         booster.load_model(bytearray(json.dumps(trees, ensure_ascii=False).encode()))
         return booster
