@@ -100,7 +100,7 @@ def train_for_a_year(binary: Path, task: Task, edition: int) -> float:
         schema = folder / "schema.toml"
         schema.write_text(run("schema", "check", *(str(file.with_suffix(".toml")) for file in files)))
         job_file = write_job_file(schema, "boost", len(files), edition)
-        keys = f'[privacy]\nepsilon = {MONTHLY_EPSILON}\n[boost]\ntrees = {MONTHLY_TREES[edition]}\n'
+        keys = f'[privacy]\ndata_set = "default"\nepsilon = {MONTHLY_EPSILON}\ndelta = 1e-6\n[boost]\ntrees = {MONTHLY_TREES[edition]}\n'
         job_file.write_text(job_file.read_text().replace("[boost]\n", keys))
         settings = [str(job_file)]
         model = str(folder / "model.json")
