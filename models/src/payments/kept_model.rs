@@ -1,6 +1,6 @@
 //! Implements the model that the network keeps: how it is stored, and applied to later files.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use quorate_protocols::internal::lift_score;
@@ -34,6 +34,8 @@ const BASE_WEIGHT: f64 = 0.03;
 
 /// The factor between the typical amounts of a file and of the training from which their units probably differ.
 const OTHER_UNIT: f64 = 20.0;
+/// The amounts of fewer payers say nothing about the unit, because one payer's can all be unusual.
+const LEAST_PAYERS: usize = 3;
 
 /// What the network knows of a payment's score without the banks.
 #[derive(Clone, Copy)]
@@ -198,13 +200,16 @@ impl PaymentsModel {
         let mut warnings = Vec::from_iter(rates.warn_of_unknown(stated()));
         let (new, (usual, deviation)) = (self.convert(file), self.history.find_usual_amount());
         let mut check = file.check_rows();
+        let payers =
+            new.iter().map(|(_, payment)| (&payment.sender_bank, &payment.ordering_account));
+        let payers = HashSet::<_>::from_iter(payers).len();
         let mut doubt = |column: &str, amount: fn(&Payment) -> f64| {
             let mut logs = Vec::from_iter(new.iter().map(|(_, payment)| amount(payment) - usual));
             logs.sort_by(f64::total_cmp);
             let median = *logs.get(logs.len() / 2)?;
-            let chance = 5.0 * deviation / libm::sqrt(logs.len() as f64);
+            let chance = 5.0 * deviation / libm::sqrt(payers as f64);
             let way = if median > 0.0 { "higher" } else { "lower" };
-            (median.abs() > libm::log(OTHER_UNIT).max(chance)).then(|| {
+            (payers >= LEAST_PAYERS && median.abs() > libm::log(OTHER_UNIT).max(chance)).then(|| {
                 let rows = logs.len();
                 check.losses.push(UnusableValues { column: column.to_owned(), rows, clipped: rows, ..UnusableValues::default() });
                 format!(

@@ -288,7 +288,7 @@ fn only_amounts_in_another_unit_give_a_warning() {
         payments.iter_mut().for_each(|payment| payment.settled.cents *= factor);
         model.check_input(&PaymentFile::split(payments, rows)).warnings
     };
-    assert!([warn(1, 1), warn(500, 1), warn(500, 8)].iter().all(Vec::is_empty));
+    assert!([warn(1, 1), warn(1, 100_000), warn(500, 1), warn(500, 8)].iter().all(Vec::is_empty));
     for found in [warn(3, 100), warn(500, 100)] {
         assert!(
             matches!(&found[..], [one] if one.contains("units.settlement_amount = 0.01")),
