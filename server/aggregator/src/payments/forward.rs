@@ -11,6 +11,7 @@ use quorate_protocols::wire::{Name, Signed, Verified, decode, encode};
 use quorate_runtime::store::Batch;
 use quorate_service::driver::Failure;
 
+use super::relay_queue::Logged;
 use crate::Aggregator;
 use crate::authorities::{AuthorityAnswer, FIRST_DELAY, MAX_DELAY};
 use crate::records::CLOSE_ACCOUNTS;
@@ -31,6 +32,7 @@ enum RelayStanding {
 pub(crate) async fn forward(aggregator: &Aggregator, job: &Hash) -> Result<(), Failure> {
     let store = aggregator.driver.store();
     let mut changed = aggregator.driver.watch(job).await?;
+    let logged = aggregator.driver.read(job, |machine| Logged::of(machine.manifest())).await?;
     let mut delay = FIRST_DELAY;
     loop {
         changed.borrow_and_update();
@@ -64,7 +66,7 @@ pub(crate) async fn forward(aggregator: &Aggregator, job: &Hash) -> Result<(), F
                 match routed(aggregator, job, &authority, &answers).await? {
                     Ok(answers) => {
                         let place = (&authority, number);
-                        match aggregator.mail.answered(store, job, place, &answers).await {
+                        match aggregator.mail.answered(store, job, place, &answers, logged).await {
                             Ok(()) => {
                                 delay = FIRST_DELAY;
                                 continue;
@@ -80,7 +82,7 @@ pub(crate) async fn forward(aggregator: &Aggregator, job: &Hash) -> Result<(), F
             AuthorityAnswer::Refused(rejection) => {
                 // For good: nothing that is sent again would be taken.
                 aggregator.driver.log_refusal(job, &rejection).await?;
-                aggregator.mail.answered(store, job, (&authority, number), &[]).await?;
+                aggregator.mail.answered(store, job, (&authority, number), &[], logged).await?;
                 continue;
             }
             AuthorityAnswer::Later(why) => why,

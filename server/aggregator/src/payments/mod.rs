@@ -33,6 +33,7 @@ use quorate_service::routes;
 
 use super::{Aggregator, SharedAggregator};
 pub(super) use forward::forward;
+use relay_queue::Logged;
 pub(super) use relay_queue::RelayQueues;
 
 /// The route that only payments jobs have.
@@ -92,15 +93,17 @@ async fn take(
     letter: &Signed<Envelope>,
 ) -> Result<(), Problem> {
     let look = |machine: &AggregatorJob| match machine.carrier() {
-        Some(carrier) => carrier.route(letter).map(|(_, letter)| letter),
+        Some(carrier) => {
+            carrier.route(letter).map(|(_, letter)| (letter, Logged::of(machine.manifest())))
+        }
         None => Err(not_carrying(machine)),
     };
-    let routed: Result<Verified<Envelope>, Rejection> = aggregator.driver.read(&job, look).await?;
-    let letter = match routed {
-        Ok(letter) => letter,
+    let routed = aggregator.driver.read(&job, look).await?;
+    let (letter, logged) = match routed {
+        Ok(routed) => routed,
         Err(rejection) => return Err(refused(aggregator, &job, rejection).await),
     };
-    match aggregator.mail.put(aggregator.driver.store(), &job, &letter).await {
+    match aggregator.mail.put(aggregator.driver.store(), &job, &letter, logged).await {
         Err(Failure::Refused(rejection)) => Err(refused(aggregator, &job, rejection).await),
         done => Ok(done?),
     }

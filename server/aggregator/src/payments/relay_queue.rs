@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use quorate_crypto::merkle::Hash;
+use quorate_protocols::job::Manifest;
 use quorate_protocols::pv4fad::Envelope;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Name, Signed, Verified, decode, encode};
@@ -45,10 +46,25 @@ struct Taken {
     bytes: u64,
 }
 
+/// Which letters get an audit event, besides those that double the count between two roles.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Logged {
+    FirstLetters,
+    /// The letters of a scoring job would show every reader of the log the time and the banks of single payments.
+    NoOthers,
+}
+
+impl Logged {
+    pub(super) const fn of(job: &Manifest) -> Self {
+        if job.scores_payments() { Self::NoOthers } else { Self::FirstLetters }
+    }
+}
+
 impl Taken {
     /// Whether the last letter has an audit event.
-    const fn has_fact(self) -> bool {
-        self.letters <= FACTS_EACH || self.letters.is_power_of_two()
+    fn has_fact(self, logged: Logged) -> bool {
+        self.letters.is_power_of_two()
+            || (logged == Logged::FirstLetters && self.letters <= FACTS_EACH)
     }
 }
 
@@ -129,6 +145,7 @@ struct Put<'a> {
     waiting: QueuedMessage,
     body: Vec<u8>,
     taken: Taken,
+    has_fact: bool,
 }
 
 /// What a step does to a job's boxes. It is made from them and done to them only once its writes are on
@@ -148,7 +165,12 @@ impl<'a> QueueChange<'a> {
     }
 
     /// Puts a letter under the next number of its box; nothing, when it waits already.
-    fn put(&mut self, boxes: &AllBoxes, letter: &'a Verified<Envelope>) -> Result<(), Rejection> {
+    fn put(
+        &mut self,
+        boxes: &AllBoxes,
+        letter: &'a Verified<Envelope>,
+        logged: Logged,
+    ) -> Result<(), Rejection> {
         let (to, from) = (&letter.to, &letter.from);
         let own = boxes.get(to);
         let body = encode(letter.signed());
@@ -179,7 +201,14 @@ impl<'a> QueueChange<'a> {
             letters: before.letters + 1,
             bytes: before.bytes.saturating_add(waiting.bytes),
         };
-        self.put.push(Put { letter, number, waiting, body, taken });
+        self.put.push(Put {
+            letter,
+            number,
+            waiting,
+            body,
+            taken,
+            has_fact: taken.has_fact(logged),
+        });
         Ok(())
     }
 
@@ -204,7 +233,7 @@ impl<'a> QueueChange<'a> {
                 .put_record(LETTER, &key, encode(&put.waiting))
                 .put_record(LETTER_BODY, &key, put.body.clone())
                 .put_record(TAKEN_LETTERS, &format!("{job}/{to}/{from}"), encode(&put.taken));
-            if put.taken.has_fact() {
+            if put.has_fact {
                 batch = batch.fact(AuditRecord {
                     at_ms: now_ms(),
                     job: job.to_string(),
@@ -306,8 +335,9 @@ impl RelayQueues {
         store: &Store,
         job: &Hash,
         letter: &Verified<Envelope>,
+        logged: Logged,
     ) -> Result<(), Failure> {
-        self.change(store, job, |boxes, change| change.put(boxes, letter)).await
+        self.change(store, job, |boxes, change| change.put(boxes, letter, logged)).await
     }
 
     /// Erases a party's letters up to `after` and reads the next ones; with a signal of news.
@@ -370,10 +400,11 @@ impl RelayQueues {
         job: &Hash,
         (authority, number): (&Name, u64),
         answers: &[Verified<Envelope>],
+        logged: Logged,
     ) -> Result<(), Failure> {
         self.change(store, job, |boxes, change| {
             change.erase(boxes, (authority, number));
-            answers.iter().try_for_each(|answer| change.put(boxes, answer))
+            answers.iter().try_for_each(|answer| change.put(boxes, answer, logged))
         })
         .await
     }
@@ -404,6 +435,7 @@ impl RelayQueues {
 mod tests {
     use quorate_crypto::keys::Identity;
 
+    use super::Logged::FirstLetters;
     use super::*;
 
     const JOB: Hash = Hash([7; 32]);
@@ -437,10 +469,12 @@ mod tests {
         let store = Store::open(folder.path()).await.unwrap();
         let mail = RelayQueues::default();
         for fill in 1..=3 {
-            mail.put(&store, &JOB, &letter("network", "bank", 10, fill)).await.unwrap();
+            mail.put(&store, &JOB, &letter("network", "bank", 10, fill), FirstLetters)
+                .await
+                .unwrap();
         }
         // The same letter again is the same letter.
-        mail.put(&store, &JOB, &letter("network", "bank", 10, 2)).await.unwrap();
+        mail.put(&store, &JOB, &letter("network", "bank", 10, 2), FirstLetters).await.unwrap();
         assert_eq!(numbers(&mail, &store, "bank", 0).await, [(1, 1), (2, 2), (3, 3)]);
         assert_eq!(numbers(&mail, &store, "network", 0).await, []);
         assert_eq!(numbers(&mail, &store, "bank", 3).await, []);
@@ -448,12 +482,12 @@ mod tests {
         store.close().await;
         let store = Store::open(folder.path()).await.unwrap();
         let mail = RelayQueues::default();
-        mail.put(&store, &JOB, &letter("network", "bank", 10, 2)).await.unwrap();
+        mail.put(&store, &JOB, &letter("network", "bank", 10, 2), FirstLetters).await.unwrap();
         let (first, _) = mail.first(&store, &JOB, &name("bank")).await.unwrap();
         assert_eq!(first.map(|(number, _)| number), Some(4));
         // An answer and the end of what it answers are one commit.
         let answer = letter("bank", "network", 10, 9);
-        mail.answered(&store, &JOB, (&name("bank"), 4), &[answer]).await.unwrap();
+        mail.answered(&store, &JOB, (&name("bank"), 4), &[answer], FirstLetters).await.unwrap();
         assert_eq!(numbers(&mail, &store, "bank", 0).await, []);
         store.close().await;
         let store = Store::open(folder.path()).await.unwrap();
@@ -461,7 +495,7 @@ mod tests {
         assert_eq!(numbers(&mail, &store, "network", 0).await, [(1, 9)]);
         mail.forget(&store, &JOB).await.unwrap();
         // Nor is one taken that comes too late.
-        let late = mail.put(&store, &JOB, &letter("bank", "network", 10, 8)).await;
+        let late = mail.put(&store, &JOB, &letter("bank", "network", 10, 8), FirstLetters).await;
         assert_eq!(code(late), Some(Code::WrongState));
         assert_eq!(numbers(&mail, &store, "network", 0).await, []);
         for kind in [LETTER, LETTER_BODY, LAST_LETTER, TAKEN_LETTERS] {
@@ -475,20 +509,27 @@ mod tests {
         let store = Store::open(folder.path()).await.unwrap();
         let mail = RelayQueues::default();
         for fill in 0..5 {
-            mail.put(&store, &JOB, &letter("a", "network", 10, fill)).await.unwrap();
+            mail.put(&store, &JOB, &letter("a", "network", 10, fill), FirstLetters).await.unwrap();
         }
-        mail.put(&store, &JOB, &letter("network", "authority", 10, 0)).await.unwrap();
+        mail.put(&store, &JOB, &letter("network", "authority", 10, 0), FirstLetters).await.unwrap();
         // What is known of the boxes is not what the store says now: a second look would show it.
         store.commit(Batch::new().del_records(LETTER, "")).await.unwrap();
         let more = letter("a", "network", 10, 5);
-        assert_eq!(code(mail.put(&store, &JOB, &more).await), Some(Code::RateLimited));
+        assert_eq!(
+            code(mail.put(&store, &JOB, &more, FirstLetters).await),
+            Some(Code::RateLimited)
+        );
         let place = (&name("authority"), 1);
-        let answered = mail.answered(&store, &JOB, place, std::slice::from_ref(&more)).await;
+        let answered =
+            mail.answered(&store, &JOB, place, std::slice::from_ref(&more), FirstLetters).await;
         assert_eq!(code(answered), Some(Code::RateLimited));
-        assert_eq!(code(mail.put(&store, &JOB, &more).await), Some(Code::RateLimited));
+        assert_eq!(
+            code(mail.put(&store, &JOB, &more, FirstLetters).await),
+            Some(Code::RateLimited)
+        );
         // Nor was anything of the refused steps done: the answered letter still waits.
         assert_eq!(numbers(&mail, &store, "authority", 0).await, [(1, 0)]);
-        mail.put(&store, &JOB, &letter("b", "network", 10, 6)).await.unwrap();
+        mail.put(&store, &JOB, &letter("b", "network", 10, 6), FirstLetters).await.unwrap();
         assert_eq!(numbers(&mail, &store, "network", 5).await, [(6, 6)]);
     }
 
@@ -501,10 +542,12 @@ mod tests {
             if number == 10 {
                 mail = RelayQueues::default();
             }
-            mail.put(&store, &JOB, &letter("a", "network", 10, number)).await.unwrap();
+            mail.put(&store, &JOB, &letter("a", "network", 10, number), FirstLetters)
+                .await
+                .unwrap();
             numbers(&mail, &store, "network", number.into()).await;
         }
-        mail.put(&store, &JOB, &letter("b", "network", 10, 0)).await.unwrap();
+        mail.put(&store, &JOB, &letter("b", "network", 10, 0), FirstLetters).await.unwrap();
         let facts = store.facts_since(0, 100).await.unwrap();
         let seen: Vec<_> = facts
             .iter()
@@ -523,14 +566,18 @@ mod tests {
         let store = Store::open(folder.path()).await.unwrap();
         let mail = RelayQueues::default();
         for fill in 0..5 {
-            mail.put(&store, &JOB, &letter("a", "network", 10, fill)).await.unwrap();
+            mail.put(&store, &JOB, &letter("a", "network", 10, fill), FirstLetters).await.unwrap();
         }
-        let more = mail.put(&store, &JOB, &letter("a", "network", 10, 5)).await;
+        let more = mail.put(&store, &JOB, &letter("a", "network", 10, 5), FirstLetters).await;
         assert_eq!(code(more), Some(Code::RateLimited));
         // Another sender's letters are not in its way, and bytes count too.
         let long = |fill| letter("b", "network", 2 << 20, fill);
         for (fill, expected) in [(0, None), (1, None), (2, Some(Code::RateLimited))] {
-            assert_eq!(code(mail.put(&store, &JOB, &long(fill)).await), expected, "{fill}");
+            assert_eq!(
+                code(mail.put(&store, &JOB, &long(fill), FirstLetters).await),
+                expected,
+                "{fill}"
+            );
         }
         // An answer has at most so many bytes, and one letter in any case.
         let short: Vec<(u64, u8)> = (1..=5).zip(0..5).collect();
@@ -538,7 +585,16 @@ mod tests {
         assert_eq!(seen, [&short[..], &[(6, 0)]].concat());
         assert_eq!(numbers(&mail, &store, "network", 6).await, [(7, 1)]);
         // Room again, under the next number.
-        assert_eq!(code(mail.put(&store, &JOB, &long(2)).await), None);
+        assert_eq!(code(mail.put(&store, &JOB, &long(2), FirstLetters).await), None);
         assert_eq!(numbers(&mail, &store, "network", 7).await, [(8, 2)]);
+    }
+
+    #[test]
+    fn a_scoring_job_logs_only_the_letters_that_double_the_count() {
+        let list = |logged| {
+            Vec::from_iter((1..=9).filter(|&letters| Taken { letters, bytes: 0 }.has_fact(logged)))
+        };
+        assert_eq!(list(FirstLetters), [1, 2, 3, 4, 8]);
+        assert_eq!(list(Logged::NoOthers), [1, 2, 4, 8]);
     }
 }
