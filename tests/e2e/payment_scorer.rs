@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use quorate_client::api::JobOutcome;
+use quorate_client::clock::now_ms;
 use quorate_client::party::{Party, PartyError, PaymentScore, PaymentScorer, PaymentsPart};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::{AccountRow, Payment};
@@ -262,6 +263,48 @@ fn limits_and_strange_banks_give_notes_and_only_a_training_gives_a_scorer() -> R
         );
         let notes = all.list_notes(&scorer, 3).await?;
         assert_eq!(notes, ["", "", "the limit of queried payments is reached"]);
+        Ok(())
+    })
+}
+
+/// Two scorers fill both places at the banks, so no successor can begin while they run.
+#[test]
+fn a_job_without_a_successor_ends_and_a_closed_scorer_leaves_nothing_without_the_aggregator()
+-> Result<()> {
+    simulate(async {
+        let all = Consortium::train(3, |_| {}).await?;
+        let party = all.world.party("network").await?;
+        let first = party.scorer(all.training, None).await?;
+        let second = party.scorer(all.training, None).await?;
+        sleep(Duration::from_secs(400)).await;
+        let jobs = party.jobs().await?;
+        assert!(jobs[2..4].iter().all(|job| job.outcome == Some(JobOutcome::Done)), "{jobs:?}");
+        all.check_resumes(&first, "bank01").await?;
+        second.close().await;
+
+        all.world.aggregator.stop().await?;
+        assert_eq!(all.score(&first, 0).await?.score, None);
+        first.close().await;
+        assert_eq!(list_remains(&all.world.config("network")?.store).await?, [""; 0]);
+        Ok(())
+    })
+}
+
+#[test]
+fn after_the_authoritys_refusal_no_bank_is_asked_until_the_next_window() -> Result<()> {
+    simulate(async {
+        let all = Consortium::train(3, |spec| spec.queries.per_window = 60).await?;
+        let scorer = all.open_scorer().await?;
+        let minute = Duration::from_secs(60);
+        sleep(minute - Duration::from_millis(now_ms() % 60_000)).await;
+        scorer.score(&all.data.payments, &[], minute).await?;
+        assert!(all.score(&scorer, 0).await?.note.contains("ask again in the next window"));
+        let start = Instant::now();
+        assert!(all.score(&scorer, 1).await?.note.contains("ask again in the next window"));
+        let refusals = all.world.facts(&all.world.authorities[0]).await?;
+        assert_eq!(refusals.iter().filter(|event| event["predicate"] == "refused").count(), 1);
+        sleep(minute - start.elapsed()).await;
+        assert_eq!(all.list_notes(&scorer, 2).await?, [""; 2]);
         Ok(())
     })
 }

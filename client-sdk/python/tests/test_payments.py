@@ -106,6 +106,11 @@ def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
                 late = scorer.score(new[:1], timeout=0)
                 assert np.isnan(late.values[0]) and late.alone[0] == file.alone[0]
                 assert late.notes[0].startswith("the timeout passed")
+                # One large payment is no sign of another unit, but a hundred are.
+                cents = new[:1].assign(settlement_amount=10_000, instructed_amount=10_000)
+                with pytest.warns(UserWarning, match="settlement_amount is typically 100 times"):
+                    for payer in range(100):
+                        scorer.score(cents.assign(ordering_account=f"A{payer}"), timeout=0)
             with pytest.raises(quorate.Error, match="the scorer is closed"):
                 scorer.score(new)
     assert np.isnan(file.values).tolist() == [False, False, True, False, False]

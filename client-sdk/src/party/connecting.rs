@@ -177,6 +177,7 @@ impl PartySettings {
             replayable: config.replayable,
             events,
             extends: AtomicBool::new(true),
+            scorer_turn: tokio::sync::Mutex::default(),
             knows_of_queries: AtomicBool::new(false),
             tag_keys: TagKeys::default(),
             cosigner: PartyCosigner::default(),

@@ -85,13 +85,13 @@ impl<'a> JobRun<'a> {
                 party.store.scrub().await?;
             }
         }
+        party.warn_of_leaks(&job.manifest);
         party.report(&PartyEvent::Joined {
             job: job.hash,
             title: job.manifest.title.clone(),
             round: job.machine.next_round(),
             rounds: job.manifest.workload.rounds(),
         });
-        party.warn_of_leaks(&job.manifest);
         Ok(Self { job, results, contributor: Contributor::default(), holder: KeyHolder::default() })
     }
 

@@ -70,6 +70,8 @@ pub(super) struct PartyCore {
     pub(super) table_turn: Arc<tokio::sync::Mutex<()>>,
     /// Held from the booking of a forest's query until its commit.
     pub(super) forest_turn: tokio::sync::Mutex<()>,
+    /// Held from the creation of a scorer's job until it counts as running, so that nothing cancels it as a leftover.
+    pub(super) scorer_turn: tokio::sync::Mutex<()>,
     pub(super) finished: FinishedJobs,
     pub(super) ledgers: Arc<Accountant>,
     pub(super) noise_seed: Option<[u8; 32]>,

@@ -193,6 +193,7 @@ fn a_scoring_job_repeats_the_scores_of_its_training_after_a_restart_and_a_late_c
             }
             ["lender", "network"].into_iter().for_each(|name| world.ends(name));
             let scores = read(world, "scores.csv");
+            assert!(scores.lines().next().unwrap().ends_with(",(others)"), "{scores}");
             let rows = Vec::from_iter(
                 list_cells(&scores).iter().map(|cells| cells[0].parse::<u32>().unwrap()),
             );

@@ -89,7 +89,11 @@ impl RunPlan {
 
     fn decode(stored: &[u8]) -> Result<Self, StoreError> {
         let (plan, mark) = postcard::take_from_bytes(stored).map_err(|_| StoreError::BadNumber)?;
-        let cell_rule = if mark == SAMPLED { CellRule::Sampled } else { CellRule::AnyPayment };
+        let cell_rule = match mark {
+            [] => CellRule::AnyPayment,
+            mark if mark == SAMPLED => CellRule::Sampled,
+            _ => return Err(StoreError::BadNumber),
+        };
         Ok(Self { cell_rule, ..plan })
     }
 

@@ -1,6 +1,6 @@
 //! Implements the network's scorer, which scores payments as they arrive.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_crypto::merkle::Hash;
@@ -28,6 +28,8 @@ use crate::vectors::EngineError;
 
 /// How long a new job waits for a bank that is late. An idle bank looks for jobs every five seconds.
 const BANK_WAIT_SECONDS: f64 = 10.0;
+/// The payments of small calls that are checked together for another unit of their amounts.
+const CHECKED_PAYMENTS: usize = 100;
 /// Longer timeouts count as this one, which the clock can add.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(86_400);
 
@@ -39,6 +41,8 @@ pub struct PaymentScorer {
     spec: PaymentsJobSpec,
     model: Arc<PaymentsModel>,
     queue: Arc<QueryQueue>,
+    /// The newest payments of small calls, until they are enough to check.
+    unchecked: Mutex<PaymentFile>,
     /// Dropping it ends the jobs.
     is_open: oneshot::Sender<()>,
     succession: JoinHandle<()>,
@@ -107,7 +111,16 @@ impl PaymentScorer {
             let succession = crate::ports::spawn(succession.run(closed));
             has_begun.await.map_err(|_| EngineError::Interrupted)??;
             let party = party.clone();
-            Ok(Self { party, training: manifest, spec, model, queue, is_open, succession })
+            Ok(Self {
+                party,
+                training: manifest,
+                spec,
+                model,
+                queue,
+                unchecked: Mutex::default(),
+                is_open,
+                succession,
+            })
         })
     }
 
@@ -160,6 +173,20 @@ impl PaymentScorer {
         warnings.into_iter().for_each(|detail| self.party.report(&PartyEvent::DataNote { detail }));
     }
 
+    /// Returns the warnings about the last small calls together. One payment in cents looks like one large payment.
+    fn check_small_calls(&self, file: &PaymentFile) -> Vec<String> {
+        let asked = Vec::from_iter(file.list_asked().map(|(place, _)| &file.new[place]));
+        if asked.len() >= CHECKED_PAYMENTS {
+            return Vec::new();
+        }
+        let mut unchecked = self.unchecked.lock().unwrap_or_else(PoisonError::into_inner);
+        unchecked.new.extend(asked.into_iter().cloned());
+        if unchecked.new.len() < CHECKED_PAYMENTS {
+            return Vec::new();
+        }
+        self.model.check_input(&std::mem::take(&mut unchecked)).warnings
+    }
+
     fn score_file(
         &self,
         file: PaymentFile,
@@ -172,6 +199,7 @@ impl PaymentScorer {
                 RunPlan::for_model(store, &self.training, &self.spec, Some(&self.model), &file)
                     .await?;
             self.warn(warnings);
+            self.warn(self.check_small_calls(&file));
             let model = Arc::clone(&self.model);
             let (ratings, file) = off_thread(move || (model.rate(&file), file)).await?;
             let ratings = ratings.map_err(unfit)?;

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_protocols::pv4fad::relay::RelayDelivery;
+use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
+use rand_core::Rng as _;
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -14,6 +16,7 @@ use super::plan::QueryRows;
 use super::query_queue::{Answer, QueryQueue, QueuedQuery};
 use super::stored_role::{AGAIN, SendOutcome};
 use crate::api::MAX_WAIT_MS;
+use crate::clock::{now_ms, os_rng};
 use crate::store::Batch;
 
 /// The queries under way between one pair of banks. A silent bank thus holds up no other pair, and gets few letters.
@@ -21,8 +24,10 @@ const QUERIES_PER_PAIR: usize = 4;
 /// The queries, or the payments, after which a job needs a successor. Every message rewrites a role's state, which grows with both.
 const DUE_QUERIES: u64 = 1000;
 const DUE_PAYMENTS: usize = 30_000;
-/// A job without a successor takes so many times more. A silent bank's box at the aggregator then still has room.
+/// A job without a successor ends at so many times that load. A silent bank's box at the aggregator then still has room.
 const OVERRUN: u8 = 3;
+/// A job ends this long after it is due, even without a successor. Its flags are stale, and it may hold the successor's place at the banks.
+const GRACE: Duration = Duration::from_secs(60);
 /// How long a replaced job waits for the next letter about its last queries.
 const LAST_WAIT: Duration = Duration::from_secs(10);
 
@@ -50,15 +55,23 @@ pub(super) struct StandingJob<'a> {
     flights: BTreeMap<u64, Flight>,
     queries: u64,
     payments: usize,
+    /// The authority's last refusal, if it holds for all queries.
+    ban: Option<Ban>,
+}
+
+/// Further queries would only show accounts to the banks, and spend their limits.
+struct Ban {
+    note: String,
+    until_ms: u64,
 }
 
 impl<'a> StandingJob<'a> {
     pub(super) fn new(mut run: NetworkRun<'a>, queue: &'a QueryQueue) -> Self {
         run.is_standing = true;
-        Self { run, queue, flights: BTreeMap::new(), queries: 0, payments: 0 }
+        Self { run, queue, flights: BTreeMap::new(), queries: 0, payments: 0, ban: None }
     }
 
-    /// Serves until another job has taken over and the last callers have their answers.
+    /// Serves until another job has taken over, or this one is overdue, and the last callers have their answers.
     ///
     /// # Errors
     /// [`PartyError::Ended`] if the job ends before.
@@ -69,7 +82,8 @@ impl<'a> StandingJob<'a> {
         let mut letters = self.run.role.listen(wait);
         let mut last_letter = Instant::now();
         loop {
-            let is_replaced = *shift.serving.borrow_and_update() != shift.number;
+            let is_overdue = self.has_taken(OVERRUN) || Instant::now() > shift.due_at + GRACE;
+            let is_replaced = *shift.serving.borrow_and_update() != shift.number || is_overdue;
             if !is_replaced {
                 self.ask_queued().await?;
                 last_letter = Instant::now();
@@ -124,7 +138,12 @@ impl<'a> StandingJob<'a> {
                 answer.send_replace(Answer::Failed(describe_absence(bank)));
                 continue;
             }
-            let number = self.queries;
+            if let Some(ban) = self.ban.as_ref().filter(|ban| now_ms() < ban.until_ms) {
+                answer.send_replace(Answer::Failed(ban.note.clone()));
+                continue;
+            }
+            // The gaps between consecutive numbers would show a bank how many payments the others have.
+            let number = os_rng().next_u64();
             self.queries += 1;
             self.payments += rows.len();
             match self.run.ask(number, banks.clone(), QueryRows::Open(rows), &accounts).await? {
@@ -142,15 +161,27 @@ impl<'a> StandingJob<'a> {
         for (number, letter) in &delivery.letters {
             if let Some(message) = self.run.role.read(*number, letter).await? {
                 self.run.take(message, Some(*number), Batch::new()).await?;
-                self.land();
+                let is_of_authority =
+                    letter.peek()?.from == self.run.machine().job().authority.name;
+                self.land(is_of_authority);
             }
         }
         self.run.machine().failure().map_or(Ok(()), |rejection| Err(rejection.clone().into()))
     }
 
     /// Answers the callers whose queries are scored or refused. A payment cannot wait, so no refused query is asked again.
-    fn land(&mut self) {
+    fn land(&mut self, is_of_authority: bool) {
         let machine = self.run.machine();
+        let window_ms = machine.job().queries.window_ms.max(1);
+        let mut refusals = self.flights.keys().filter_map(|number| machine.query_refusal(*number));
+        if let Some(rejection) = refusals.next().filter(|_| is_of_authority) {
+            let until_ms = match rejection.code {
+                Code::BudgetSpent => u64::MAX,
+                Code::RateLimited => (now_ms() / window_ms + 1).saturating_mul(window_ms),
+                _ => 0,
+            };
+            self.ban = Some(Ban { note: describe_refusal(rejection), until_ms });
+        }
         self.flights.retain(|number, flight| {
             let answer = match (machine.scores(*number), machine.query_refusal(*number)) {
                 (Some(scores), _) => Answer::Scored(scores.to_vec()),

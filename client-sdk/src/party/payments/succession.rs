@@ -1,5 +1,6 @@
 //! Keeps a scorer supplied with a standing job: it opens the next one while the last still serves.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -51,6 +52,8 @@ struct SuccessionState {
     first_job: Option<FirstJob>,
     /// Since when every job has lacked a bank.
     incomplete_since: Option<Instant>,
+    /// The jobs whose payments and keys may still be in the store.
+    unerased: BTreeSet<Hex32>,
 }
 
 impl Succession {
@@ -61,7 +64,11 @@ impl Succession {
         queue: Arc<QueryQueue>,
         first_job: FirstJob,
     ) -> Self {
-        let state = SuccessionState { first_job: Some(first_job), incomplete_since: None };
+        let state = SuccessionState {
+            first_job: Some(first_job),
+            incomplete_since: None,
+            unerased: BTreeSet::new(),
+        };
         Self { party, creator, spec, queue, serving: watch::Sender::new(0), state: state.into() }
     }
 
@@ -88,6 +95,7 @@ impl Succession {
         }
         self.serving.send_replace(CLOSED);
         let _ = timeout(LAST_WAIT, jobs.collect::<()>()).await;
+        self.erase_stopped().await;
     }
 
     /// Runs one job. Its `shift` asks for a successor at the latest when this returns.
@@ -106,11 +114,17 @@ impl Succession {
             ended = self.create_and_serve(&mut shift) => Some(ended),
         };
         let error = match ended {
-            Some(Ok(())) => return,
+            Some(Ok(())) if *self.serving.borrow() > number => return,
+            Some(Ok(())) => {
+                return self.queue.set_fault(Some(
+                    "the banks have not joined it; they need --jobs 2".to_owned(),
+                ));
+            }
             Some(Err(error)) => error,
             // The banks must not wait for a job that had not begun.
             None => return drop(self.cancel_leftovers().await),
         };
+        self.erase_stopped().await;
         // A failed job would occupy the banks until the aggregator takes it for abandoned.
         let _ = self.cancel_leftovers().await;
         let first_job = self.lock().first_job.take();
@@ -143,9 +157,23 @@ impl Succession {
         }
     }
 
+    /// Erases the jobs that have stopped without their own erasure, even if the aggregator is away. No job is ever resumed.
+    async fn erase_stopped(&self) {
+        let party = &self.party.inner;
+        let mut stopped = self.lock().unerased.clone();
+        stopped.retain(|job| !party.running.lock().contains(job));
+        for job in stopped {
+            match party.erase_job(job, JobOutcome::Cancelled, false).await {
+                Ok(()) => drop(self.lock().unerased.remove(&job)),
+                Err(error) => tracing::warn!(%job, %error, "cannot erase a scorer's job yet"),
+            }
+        }
+    }
+
     /// Cancels this forest's standing jobs that this process does not run, such as those from before a crash.
     async fn cancel_leftovers(&self) -> Result<(), PartyError> {
         let party = &self.party.inner;
+        let turn = party.scorer_turn.lock().await;
         let jobs: Vec<JobStatus> = self.creator.json("/v1/jobs?running=true").await?;
         let mut has_cancelled = false;
         for job in jobs.iter().filter(|job| job.title == self.spec.title && job.outcome.is_none()) {
@@ -158,6 +186,7 @@ impl Succession {
                 answer => has_cancelled |= answer.is_ok(),
             }
         }
+        drop(turn);
         if has_cancelled {
             party.erase_ended_jobs().await;
         }
@@ -167,7 +196,11 @@ impl Succession {
     async fn create_and_serve(&self, shift: &mut Shift) -> Result<(), PartyError> {
         self.cancel_leftovers().await?;
         let request = serde_json::to_vec(&self.spec).map_err(unfit)?;
+        let turn = self.party.inner.scorer_turn.lock().await;
         let JobCreated { job } = self.creator.post("/v1/jobs", request).await?;
+        let _running = self.party.inner.running.add(job);
+        drop(turn);
+        self.lock().unerased.insert(job);
         self.party.take_part(job.into(), self.serve(job, shift)).await
     }
 
@@ -184,6 +217,7 @@ impl Succession {
         drop(standing);
         // After a crash between these steps, the next scorer cancels the job. In the other order, its payments would stay.
         party.erase_job(id, JobOutcome::Done, false).await?;
+        self.lock().unerased.remove(&id);
         mailbox.close(None).await
     }
 
