@@ -9,6 +9,7 @@ __all__ = [
     "Frame",
     "JobEnded",
     "Party",
+    "PaymentScorer",
     "Refused",
     "Repeated",
     "Rounds",
