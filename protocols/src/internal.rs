@@ -25,11 +25,10 @@ pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,
 };
+pub use crate::workload::boost::conditions::{Condition, MOST_CONDITIONS, count_met};
 pub use crate::workload::boost::count_noise::CountNoise;
 pub use crate::workload::boost::kind::TreeKind;
-pub use crate::workload::boost::private_rules::{
-    Condition, MOST_CONDITIONS, Portions, RuleRound, RuleSearch, SCORE_LENGTH, count_met,
-};
+pub use crate::workload::boost::private_rules::{Portions, RuleRound, RuleSearch, SCORE_LENGTH};
 pub use crate::workload::boost::rules::{
     BLURRED_EDITION, Binning, Growth, LAST_EDITION, NOISY_SUMS_EDITION, PRIVATE_EDITION,
     RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules, choose_sealed_edition,

@@ -7,7 +7,7 @@
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
 
 use super::bank_rows::BankRows;
-use super::candidates::{choose_settings, find_spec};
+use super::own_settings::{choose_settings, find_spec};
 use crate::cores::on_all_cores;
 use crate::error::LearnError;
 use crate::judge::choice::regression::list_losses;

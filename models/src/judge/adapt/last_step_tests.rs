@@ -42,7 +42,7 @@ fn the_mix_follows_the_rule_and_the_share_of_the_cases() {
     let (step, rows) = plan(&joint, &text, Some([100_000, 5 * cases]));
     let result = step.train(&rows, TreeCounts { own: 20, top: 10 }).unwrap();
     let shared = find_trees(&joint).unwrap();
-    let spec = candidates::choose_settings(shared, shared.schema.clone(), 1000);
+    let spec = own_settings::choose_settings(shared, shared.schema.clone(), 1000);
     let later = draw_shared(4, 200);
     let list_odds = |ensemble: &Ensemble| {
         let (workload, state) = ensemble.to_model(&spec);

@@ -17,6 +17,7 @@ mod last_step_tests;
 mod monthly;
 #[cfg(test)]
 mod monthly_tests;
+mod own_settings;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -245,7 +246,7 @@ impl<'a> Adapter<'a> {
             columns: [shared.schema.columns.clone(), own].concat(),
             ..shared.schema.clone()
         };
-        let spec = candidates::choose_settings(shared, schema, table.rows());
+        let spec = own_settings::choose_settings(shared, schema, table.rows());
         let all = fit_rows(table, &spec, warn)?;
         let has_two_classes = shared.schema.classes.len() == 2;
         let bank_rows = has_two_classes.then(|| BankRows::new(&keep_shared(&all, shared), keys));
@@ -396,7 +397,7 @@ impl<'a> Adapter<'a> {
     fn describe(&self, ensemble: &Ensemble, kept: Candidate) -> Result<ModelDocument, LearnError> {
         let joint = self.joint;
         let (workload, state) =
-            ensemble.to_model(&candidates::finish_settings(&self.spec, self.shared));
+            ensemble.to_model(&own_settings::finish_settings(&self.spec, self.shared));
         workload.check()?;
         let file = ModelFile {
             format: FORMAT,

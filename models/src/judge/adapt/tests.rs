@@ -98,7 +98,7 @@ fn trees_keep_their_scores_on_the_bins_of_another_training() {
             Workload::Boost(spec) => (spec, Ensemble::new(spec, trees(&model.state).unwrap())),
             _ => unreachable!("boosted trees"),
         });
-        let spec = candidates::choose_settings(spec, spec.schema.clone(), 2000);
+        let spec = own_settings::choose_settings(spec, spec.schema.clone(), 2000);
         let score_trees = |ensemble: Ensemble| {
             let (workload, state) = ensemble.to_model(&spec);
             score(&ModelFile { workload, state, ..joint.clone() }, &later)

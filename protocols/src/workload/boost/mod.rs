@@ -4,6 +4,7 @@ mod bins;
 pub(crate) mod blur;
 mod bundles;
 pub(crate) mod candidates;
+pub(crate) mod conditions;
 pub(crate) mod count_noise;
 mod forest;
 pub(crate) mod kind;

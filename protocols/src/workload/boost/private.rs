@@ -9,8 +9,8 @@ use quorate_crypto::search::private::{ROW_BITS, choose_vartime};
 use quorate_crypto::search::read_winner;
 
 use super::candidates::draw_sides;
+use super::conditions::MOST_CONDITIONS;
 use super::kind::TreeKind;
-use super::private_rules::MOST_CONDITIONS;
 use super::rules::PRIVATE_EDITION;
 use super::splits::round_leaf;
 use super::{

@@ -6,8 +6,8 @@ use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 
 use super::bundles::GainDiscounts;
+use super::conditions::is_rule;
 use super::monotone::Constraints;
-use super::private_rules::is_rule;
 use super::rules::{Binning, Splitting, TreeRules};
 use super::splits::{GradientSums, SplitRule};
 use super::{BoostSpec, BoostStep, Buckets, HistogramLayout, ModelError, Splits};

@@ -6,10 +6,10 @@
 use rand_chacha::ChaCha20Rng;
 
 use super::super::candidates::{Candidate, Side, draw_sides};
+use super::super::conditions::{Condition, list_conditions};
 use super::super::noisy_bins::MISSING_CUT;
 use super::super::trees::{below, seeded};
 use super::super::{Boost, BoostSpec};
-use super::condition::{Condition, list_conditions};
 use crate::wire::encode;
 
 /// The percentage of numeric candidates that become intervals.

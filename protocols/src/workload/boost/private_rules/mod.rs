@@ -4,23 +4,19 @@
 //! each of `depth` rounds, and then opens its leaves. A row divides its weight among the rules that
 //! grow, and gives most to those whose conditions it meets.
 
-mod condition;
 mod draw;
 #[cfg(test)]
 mod tests;
 
 use quorate_crypto::search::read_winner;
 
-pub(super) use self::condition::is_rule;
-pub use self::condition::{Condition, count_met};
 use self::draw::ConditionDraw;
+use super::conditions::{Condition, MOST_CONDITIONS, count_met};
 use super::rules::{Growth, RULES_EDITION, TreeRules};
 use super::splits::round_leaf;
 use super::trees::SCORE_BITS;
 use super::{Boost, BoostSpec, ModelError};
 
-/// Most conditions of a rule. A round then has at most 20 places, for which the proof has room.
-pub const MOST_CONDITIONS: usize = 6;
 /// The longest vector of a row's or a customer's scores, in units. Each place adds its own rounding.
 pub const SCORE_LENGTH: u32 = 4000;
 

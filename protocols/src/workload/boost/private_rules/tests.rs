@@ -1,8 +1,8 @@
 //! The portions of a row, and rules as trees.
 
-use super::condition::list_conditions;
 use super::*;
 use crate::workload::boost::candidates::{Candidate, Side};
+use crate::workload::boost::conditions::{is_rule, list_conditions};
 use crate::workload::boost::{BoostNode, BoostTree};
 use crate::workload::{Column, ColumnKind, Schema};
 

@@ -3,9 +3,11 @@
 //! The `hessian` of a node counts the conditions that its rows meet. An interval takes two splits,
 //! and only the second one raises that count.
 
-use super::super::candidates::{Candidate, Side};
-use super::super::{BoostNode, BoostSplit, BoostTree};
-use super::MOST_CONDITIONS;
+use super::candidates::{Candidate, Side};
+use super::{BoostNode, BoostSplit, BoostTree};
+
+/// Most conditions of a rule. A round then has at most 20 places, for which the proof has room.
+pub const MOST_CONDITIONS: usize = 6;
 
 /// A set of rows that a rule can require.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,7 +98,7 @@ pub(super) fn list_conditions(tree: &BoostTree, are_levels: &[bool]) -> Vec<Cond
 }
 
 /// Returns whether a tree is a rule of at most `depth` conditions, whatever its values are.
-pub(in super::super) fn is_rule(tree: &BoostTree, are_levels: &[bool], depth: u32) -> bool {
+pub(super) fn is_rule(tree: &BoostTree, are_levels: &[bool], depth: u32) -> bool {
     let conditions = list_conditions(tree, are_levels);
     let mut rebuilt = BoostTree { nodes: vec![BoostNode::default()] };
     conditions.iter().try_fold(0, |node, condition| condition.append_to(&mut rebuilt, node));
