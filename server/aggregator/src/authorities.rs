@@ -460,6 +460,10 @@ impl AuthorityClients {
                 }
             }
         }
+        // An authority that is away would let each probe wait.
+        if all.is_empty() {
+            all.extend(self.check_lines().await);
+        }
         all
     }
 
