@@ -93,6 +93,26 @@ impl Store {
         from_db(last.unwrap_or(0))
     }
 
+    /// Returns how many events from before `before_ms` no reader sees yet, because an older transaction is still open.
+    ///
+    /// # Errors
+    /// Failures of the database.
+    #[doc(hidden)]
+    pub async fn count_held_events(&self, before_ms: u64) -> Result<u64, StoreError> {
+        if !self.is_shared() {
+            return Ok(0);
+        }
+        let before_ms = super::to_bound(before_ms);
+        let sql = self.settled(
+            "SELECT count(*) FROM facts
+             WHERE at_ms < $1 AND seq > (SELECT COALESCE(max(seq), 0) FROM facts WHERE seq > 0{})",
+        );
+        let count: i64 = on!(self.db().await?.conn(), |db| {
+            sqlx::query_scalar(sql).bind(before_ms).fetch_one(db).await?
+        });
+        from_db(count)
+    }
+
     /// As [`Store::facts_since`], for one job.
     ///
     /// # Errors

@@ -39,6 +39,52 @@ const OTHER_KEYS: [&str; 12] = [
     "sslsni",
 ];
 
+/// The parameters that the driver reads, besides those of [`MODE_KEYS`], [`ROOT_KEYS`] and `options[NAME]`.
+const DRIVER_KEYS: [&str; 13] = [
+    "application_name",
+    "dbname",
+    "host",
+    "hostaddr",
+    "options",
+    "password",
+    "port",
+    "ssl-cert",
+    "ssl-key",
+    "sslcert",
+    "sslkey",
+    "statement-cache-capacity",
+    "user",
+];
+
+/// Returns `url` with only the parameters that the driver reads.
+///
+/// # Security
+/// The driver logs the name and the value of any other one. Either can be a secret: `sslpassword`, or the rest of a password
+/// after an unescaped `&`.
+pub(super) fn keep_driver_parameters(url: &str) -> String {
+    let Some((base, query)) = url.split_once('?') else { return url.to_owned() };
+    let known = [&DRIVER_KEYS[..], &MODE_KEYS, &ROOT_KEYS].concat();
+    let mut kept = Vec::new();
+    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
+        let key = pair.split_once('=').map_or(pair, |(key, _)| key);
+        let is_option = key.starts_with("options[") || key.starts_with("options%5");
+        if known.contains(&key) || is_option {
+            kept.push(pair);
+        } else if OTHER_KEYS.contains(&key) || UNSUPPORTED.iter().any(|(name, ..)| *name == key) {
+            tracing::warn!(key, "the database driver ignores this parameter of the address");
+        } else {
+            tracing::warn!("the database driver ignores an unknown parameter of the address");
+        }
+    }
+    format!("{base}?{}", kept.join("&"))
+}
+
+/// Returns `options` whose next connection reads the certificate files again.
+pub(super) fn forget_certificates(options: &PgConnectOptions) -> PgConnectOptions {
+    // The driver drops its copy of the files whenever a TLS setting is set.
+    options.clone().ssl_mode(options.get_ssl_mode())
+}
+
 /// Returns `options` with the protection that `url` and the environment request, or the reason why that is impossible.
 pub(super) fn apply_tls_settings(
     mut options: PgConnectOptions,
@@ -112,4 +158,17 @@ fn check_parameter_names(url: &Url) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_driver_gets_no_parameter_that_it_would_log() {
+        let url = "postgres://u@h/d?sslpassword=horse&sslmode=require&password=a&b=c&options[x]=1&oauth_client_secret=s";
+        let kept = "postgres://u@h/d?sslmode=require&password=a&options[x]=1";
+        assert_eq!(keep_driver_parameters(url), kept);
+        assert_eq!(keep_driver_parameters("postgres://u:p@h/d"), "postgres://u:p@h/d");
+    }
 }

@@ -88,9 +88,19 @@ impl Store {
                 db.map(HeldConnection::Sqlite).map_err(|_| sqlx::Error::PoolClosed.into())
             }
             #[cfg(feature = "shared")]
-            Db::Shared(shared) => Ok(HeldConnection::Postgres(shared.rows.acquire().await?)),
+            Db::Shared(shared) => Ok(HeldConnection::Postgres(shared.acquire().await?)),
             #[cfg(feature = "shared")]
             Db::Fenced(db) => Ok(HeldConnection::Fenced(self.session(db).await?)),
+        }
+    }
+
+    /// Returns why the database of a shared store takes no new connection, if it takes none.
+    #[doc(hidden)]
+    pub async fn find_database_outage(&self) -> Option<String> {
+        match &self.inner.db {
+            #[cfg(feature = "shared")]
+            Db::Shared(shared) => shared.find_outage().await,
+            _ => None,
         }
     }
 

@@ -20,11 +20,12 @@ use object_store::{BackoffConfig, RetryConfig};
 use quorate_crypto::merkle::hash_parts;
 use rand_core::Rng as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
+use sqlx::pool::PoolConnection;
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
-use sqlx::{Connection as _, PgConnection, PgTransaction, Row as _, SqlSafeStr as _};
+use sqlx::{Connection as _, PgConnection, PgTransaction, Postgres, Row as _, SqlSafeStr as _};
 
 use super::blobs::BucketClients;
-use super::database_tls::apply_tls_settings;
+use super::database_tls::{apply_tls_settings, forget_certificates, keep_driver_parameters};
 use super::db::{Conn, Db, FACTS};
 use super::detectors::timeline::{TimelineGuard, split_replication_setting};
 use super::s3_client::NoRedirectConnector;
@@ -77,6 +78,8 @@ pub(super) struct SharedDatabase {
     /// The second key of this process's [`PRESENCE_LOCK`].
     process: i32,
     pub(super) timeline: Arc<TimelineGuard>,
+    /// Held while a caller asks why the pool has failed, so that an overload opens only one further connection.
+    inquiry: tokio::sync::Mutex<()>,
 }
 
 fn migrations() -> Migrator {
@@ -100,7 +103,7 @@ impl DatabaseAddress {
         let (url, limit) = split_connection_limit(url);
         let (url, is_synchronous) = split_replication_setting(&url);
         // Floats are stored nowhere, and PgBouncer refuses whoever says how they are to be written.
-        let options = PgConnectOptions::from_str(&url)?
+        let options = PgConnectOptions::from_str(&keep_driver_parameters(&url))?
             .application_name("quorate")
             .extra_float_digits(None::<i8>);
         let place = format!("{}:{}", options.get_host(), options.get_port());
@@ -167,7 +170,7 @@ impl SharedDatabase {
         let turns = limit / 5 * 2;
         let rows = pool(limit - turns).connect_lazy_with(options.clone());
         let turns = pool(turns).connect_lazy_with(options);
-        let shared = Self { rows, turns, process, timeline };
+        let shared = Self { rows, turns, process, timeline, inquiry: tokio::sync::Mutex::new(()) };
         if is_pooled {
             shared.open_all_connections().await.map_err(|error| match error {
                 sqlx::Error::PoolTimedOut => StoreError::PoolerFull(place.clone(), limit),
@@ -177,6 +180,38 @@ impl SharedDatabase {
         let migrated = migrations().run(&shared.rows).await;
         migrated.map_err(|error| explain_migration(error.into(), &place))?;
         Ok(shared)
+    }
+
+    /// Returns a connection. After a failure, later connections read the certificate files again.
+    pub(super) async fn acquire(&self) -> Result<PoolConnection<Postgres>, sqlx::Error> {
+        let error = match self.rows.acquire().await {
+            Ok(connection) => return Ok(connection),
+            Err(error) => error,
+        };
+        let options = forget_certificates(&self.rows.connect_options());
+        self.turns.set_connect_options(options.clone());
+        self.rows.set_connect_options(options);
+        // A pool that is refused says only that it has waited in vain.
+        if matches!(error, sqlx::Error::PoolTimedOut)
+            && let Ok(_inquiry) = self.inquiry.try_lock()
+            && let Some(cause) = self.find_outage().await
+        {
+            tracing::error!(cause, "the database cannot be reached");
+        }
+        Err(error)
+    }
+
+    /// Returns why a new connection fails, if it does.
+    pub(super) async fn find_outage(&self) -> Option<String> {
+        let options = self.rows.connect_options();
+        match tokio::time::timeout(PING, PgConnection::connect_with(&options)).await {
+            Ok(Ok(connection)) => {
+                drop(tokio::time::timeout(PING, connection.close()).await);
+                None
+            }
+            Ok(Err(error)) => Some(error.to_string()),
+            Err(_) => Some(format!("it does not answer within {} s", PING.as_secs())),
+        }
     }
 
     /// Fills both pools, so that a pooler without room fails the start instead of stalling jobs later.

@@ -175,9 +175,11 @@ mod external {
 
         postgres.stop();
         assert!(shows("\nquorate_store_up 0"));
-        assert_ne!(get_with_token(&metrics, &creator).0, 200);
+        assert_eq!(get_with_token(&metrics, &creator).0, 503);
         let found = world.fail("doctor --store agg");
         assert!(found.contains("STORE_UNAVAILABLE") && found.contains("PostgreSQL"), "{found}");
+        // The server has removed its socket.
+        assert!(found.contains("No such file or directory") && !found.contains("bucket"), "{found}");
         postgres.resume();
         wait_until("a working store", || shows("\nquorate_store_up 1"));
     }

@@ -92,6 +92,33 @@ async fn who_follows_the_facts_misses_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn events_behind_an_open_transaction_are_counted() {
+    use sqlx::Connection as _;
+
+    // A server of its own, because the transaction hides the events of all its databases.
+    let server = Postgres::start();
+    let bucket = Bucket::start();
+    let places = Places { database: server.database(), ..places(&bucket) };
+    let mut other = sqlx::PgConnection::connect(&places.database).await.unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let options = StoreOptions { shared: Some(places), ..StoreOptions::default() };
+    let store = Store::open_with(folder.path(), &options).await.unwrap();
+    sqlx::raw_sql("BEGIN; SELECT pg_current_xact_id()").execute(&mut other).await.unwrap();
+    let event = AuditRecord {
+        at_ms: 5,
+        job: String::new(),
+        actor: "operator".to_owned(),
+        predicate: "token.revoked".to_owned(),
+        body: serde_json::Value::Null,
+    };
+    store.commit(Batch::new().fact(event)).await.unwrap();
+    assert_eq!(store.count_held_events(5).await.unwrap(), 0);
+    assert_eq!(store.count_held_events(6).await.unwrap(), 1);
+    sqlx::raw_sql("COMMIT").execute(&mut other).await.unwrap();
+    assert_eq!(store.count_held_events(6).await.unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_turn_is_one_process_s_alone() {
     let place = place();
     let replicas = replicas(&place).await;

@@ -10,7 +10,9 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
 use axum::{Json, Router};
 use quorate_runtime::api::{Checkup, Finding};
+use quorate_runtime::clock::now_ms;
 use quorate_runtime::invitations::{InvitationLine, Token};
+use quorate_runtime::store::{Store, StoreError};
 
 use super::AccessGuard;
 use super::rights::{Right, Routes};
@@ -25,6 +27,9 @@ use crate::tls_dates::judge_certificates;
 const ROOM: u64 = 1 << 30;
 /// With less room, no chunk of a vector fits.
 const NO_ROOM: u64 = 1 << 20;
+
+/// The age from which a hidden audit event is no matter of ordinary commits.
+const HELD_MS: u64 = 10_000;
 
 /// How long the health routes wait for a database to confirm a token. Prometheus gives up after 10 s by default.
 pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -64,7 +69,9 @@ impl OutageReport {
                 observe::metrics().await
             }
             Self::Doctor => {
-                let findings = vec![guard.describe_outage("does not respond")];
+                let cause = guard.store.find_database_outage().await;
+                let cause = cause.as_deref().unwrap_or("it is slow, or all connections are in use");
+                let findings = vec![describe_database_outage(cause)];
                 let address =
                     InvitationLine::Address(guard.service().clone()).to_text().to_string();
                 Json(Checkup { address, findings }).into_response()
@@ -102,15 +109,38 @@ async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> 
     let mut findings = guard.findings();
     if let Err(error) = guard.store.probe().await {
         // The other checks need the store, and their failure would hide this finding.
-        findings.push(guard.describe_outage(&format!("does not accept writes: {error}")));
+        findings.push(guard.describe_outage(&error).await);
     } else {
         findings.extend(guard.token_findings().await?);
+        findings.extend(find_held_events(&guard.store).await?);
         findings.extend(retention::find_pause(&guard.store).await?);
         findings.extend(guard.people()?.findings().await?);
     }
     findings.extend(guard.check_logins().await);
     let address = InvitationLine::Address(guard.describe_service().await).to_text().to_string();
     Ok(Json(Checkup { address, findings }))
+}
+
+fn describe_database_outage(cause: &str) -> Finding {
+    Finding::problem(
+        "STORE_UNAVAILABLE",
+        &format!("the PostgreSQL database does not respond: {cause}"),
+        "check that it runs, and that this machine reaches it (--database); jobs then resume by themselves",
+    )
+}
+
+/// Returns a finding if the audit log lacks events that have happened.
+async fn find_held_events(store: &Store) -> Result<Option<Finding>, StoreError> {
+    let count = store.count_held_events(now_ms().saturating_sub(HELD_MS)).await?;
+    Ok((count > 0).then(|| {
+        Finding::advice(
+            "EVENTS_HELD_BACK",
+            &format!(
+                "an open write transaction on the PostgreSQL server holds back {count} audit events, so `quorate log` is incomplete"
+            ),
+            "end that transaction, which can be in any database: it has the oldest `backend_xid` in `pg_stat_activity`",
+        )
+    }))
 }
 
 impl StoreTokenGuard for AccessGuard {
@@ -211,21 +241,24 @@ impl AccessGuard {
         )
     }
 
-    /// Returns the finding for a store that has this `failure`.
-    fn describe_outage(&self, failure: &str) -> Finding {
-        let (store, remedy) = if self.store.is_shared() {
-            (
-                "the PostgreSQL database or the bucket",
-                "check that both run and that this machine reaches them (--database, --vectors); the service's log has \
-                 the cause, and jobs resume by themselves",
-            )
-        } else {
-            (
-                "the store",
-                "check the free space, the quotas and the permissions of the store and of its rollback guard",
-            )
-        };
-        Finding::problem("STORE_UNAVAILABLE", &format!("{store} {failure}"), remedy)
+    /// Returns the finding for a store whose write has failed with this `error`.
+    async fn describe_outage(&self, error: &StoreError) -> Finding {
+        let mut part = "the store";
+        let mut remedy = "check the free space, the quotas and the permissions of the store and of its rollback guard";
+        if self.store.is_shared() {
+            if let Some(cause) = self.store.find_database_outage().await {
+                return describe_database_outage(&cause);
+            }
+            if matches!(error, StoreError::Blob(_) | StoreError::NoBucket(..)) {
+                part = "the bucket";
+                remedy = "check that it runs, and that this machine reaches it (--vectors); jobs then resume by themselves";
+            } else {
+                part = "the PostgreSQL database or the bucket";
+                remedy = "check that both run, and that this machine reaches them (--database, --vectors)";
+            }
+        }
+        let what = format!("{part} does not accept writes: {error}");
+        Finding::problem("STORE_UNAVAILABLE", &what, remedy)
     }
 
     /// Returns whether the store seems to accept no writes, without trying one.

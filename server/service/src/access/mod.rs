@@ -527,7 +527,7 @@ impl AccessGuard {
     /// Reads the tokens again that other processes on a shared store have made or revoked.
     async fn renew_tokens(&self) -> Result<(), Problem> {
         if self.store.is_shared() {
-            let failed = |error: anyhow::Error| Problem::internal(&error);
+            let failed = Problem::of_failure;
             let begun = Instant::now();
             let tokens = tokens::load(&self.store).await.map_err(failed)?;
             let secret = known(&self.store, OPERATOR).await.map_err(failed)?;

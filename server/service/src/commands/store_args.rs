@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::warning;
 use anyhow::bail;
 use clap::Args;
 use quorate_runtime::internal::key_source::{key_from, load_store_key, printed, read};
@@ -45,8 +46,8 @@ impl StoreArgs {
     pub async fn options_as_stored(&self, dir: &Path) -> anyhow::Result<StoreOptions> {
         let mut options = self.options_to_read()?;
         if options.witness.is_some() && lacks_guard(dir).await {
-            eprintln!(
-                "warning: the store has no rollback guard yet; start its process with --rollback-guard"
+            warning!(
+                "the store has no rollback guard yet; start its process with --rollback-guard"
             );
             options.witness = None;
         }

@@ -157,6 +157,15 @@ impl From<StoreError> for Problem {
     }
 }
 
+impl Problem {
+    /// As [`Problem::internal`], unless the cause is a store that may come back.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_failure(error: anyhow::Error) -> Self {
+        error.downcast::<StoreError>().map_or_else(|other| Self::internal(&other), Self::from)
+    }
+}
+
 impl From<BlobError> for Problem {
     fn from(error: BlobError) -> Self {
         match error {
