@@ -563,6 +563,16 @@ def test_banks_and_strategy_must_weight_by_the_same_metric(q, tmp_path):
         run([flower.secure], secure, [default[0], *nodes[1:]])
 
 
+def test_a_run_that_only_evaluates_gives_the_mean_metric(q, tmp_path):
+    start = ArrayRecord({"w": Array(np.zeros(3))})
+    nodes = banks(q, tmp_path, 3)
+    plain = FedAvg(fraction_train=0.0).start(Here(app([]), nodes), start, 1)
+    secure = flower.Secure(FedAvg(fraction_train=0.0), q.aggregator_url)
+    found = secure.start(Here(app([flower.secure]), nodes), start, 1)
+    expected = plain.evaluate_metrics_clientapp[1]["loss"]
+    assert found.evaluate_metrics_clientapp[1]["loss"] == pytest.approx(expected, abs=1e-6)
+
+
 def clip_at_clients(inner):
     return strategies.DifferentialPrivacyClientSideFixedClipping(inner, 0.0, 0.5, 3)
 

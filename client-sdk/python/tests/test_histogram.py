@@ -2,6 +2,7 @@
 
 import numpy as np
 import pandas as pd
+import pytest
 
 import quorate_client as quorate
 
@@ -14,3 +15,10 @@ def test_a_histogram_counts_the_rows_of_all_parties():
     assert found["labels"] == ["..18", "18..65", "65..", "(other)"]
     assert found["counts"] == [1, 3, 1, 1]
     assert "edges: Edges between the bins" in quorate.Histogram.__doc__
+
+
+def test_levels_may_be_whole_numbers():
+    spec = quorate.Histogram("year", levels=np.array([2025, 2026]), parties=3)
+    assert spec.table()["histogram"]["levels"] == ["2025", "2026"]
+    with pytest.raises(TypeError, match="levels must be a list of texts"):
+        quorate.Histogram("year", levels=[0.5], parties=3).table()

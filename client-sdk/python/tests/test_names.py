@@ -26,6 +26,19 @@ def q():
         yield services
 
 
+def test_a_weight_may_be_a_whole_float(q):
+    job = q.create(quorate.Average(dim=2, parties=3))
+
+    def take_part(party):
+        joined = party.open(job)
+        with pytest.raises(ValueError, match=r"weight is 0\.4, but must be a whole number"):
+            joined.average(W, weight=0.4)
+        rows = np.float64(200 if party.index else 400)
+        return joined.average(W * party.index, weight=rows)
+
+    assert q.run(take_part)[0].tolist() == [0.75, 1.5]
+
+
 def test_a_mean_matches_arrays_by_name_and_keeps_each_order(q):
     job = q.create(quorate.Average(dim=4, parties=3))
     models = [{"w": W, "b": B}, {"b": 4 * B, "w": 4 * W}, {"w": W, "b": B}]

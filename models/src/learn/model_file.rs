@@ -126,6 +126,8 @@ impl ModelFile {
                 )
             } else if keys["kind"] == "vertical" {
                 format!("{shown} is a vertical model, which only `quorate predict` reads, with a table for each party")
+            } else if keys["kind"] == "payments" {
+                format!("{shown} is a payments model, which only `quorate predict` reads, with the payments and each bank's accounts")
             } else {
                 format!("{shown} is not a model file ({error}); `quorate job result JOB --json` writes one")
             })

@@ -595,6 +595,7 @@ class Secure(Strategy):
         self._check = ""
         self._nodes: list[int] = []
         self._asked = 0
+        self._is_training = True
         #: In a simulation: the folder of the nodes' stores, and the settings of their parties.
         self._stores: tempfile.TemporaryDirectory[str] | None = None
         self._simulation: dict[str, str] = {}
@@ -687,14 +688,19 @@ class Secure(Strategy):
         self, server_round: int, arrays: ArrayRecord, config: ConfigRecord, grid: Grid
     ) -> Iterable[Message]:
         """Returns the inner strategy's training messages, with the job's id added."""
-        asked = self.strategy.configure_train(server_round, arrays, config, grid)
+        asked = list(self.strategy.configure_train(server_round, arrays, config, grid))
+        self._is_training = bool(asked)
         return self._ask(asked, arrays, grid)
 
     def aggregate_train(
         self, server_round: int, replies: Iterable[Message]
     ) -> tuple[ArrayRecord | None, MetricRecord | None]:
         """Passes the mean of the training replies to the inner strategy."""
-        return self.strategy.aggregate_train(server_round, self._one(replies))
+        found = list(replies)
+        # With `fraction_train=0`, nobody has been asked.
+        return self.strategy.aggregate_train(
+            server_round, self._one(found) if self._is_training else found
+        )
 
     def configure_evaluate(
         self, server_round: int, arrays: ArrayRecord, config: ConfigRecord, grid: Grid

@@ -554,6 +554,15 @@ def _plain(value: Any) -> Any:
     return value.tolist() if hasattr(value, "tolist") else value
 
 
+def _to_texts(argument: str, values: Any) -> list[str] | None:
+    """Returns a list of texts, in which whole numbers such as years become their digits."""
+    if values is None:
+        return None
+    if not isinstance(values, list) or not all(isinstance(value, str | int) for value in values):
+        raise TypeError(f"{argument} must be a list of texts or whole numbers")
+    return [str(value) for value in values]
+
+
 def _generate_class(workload: Mapping[str, Any]) -> type[JobSpec]:
     """Returns a job class with one argument for each key of the workload's table."""
     keys = [key for key in workload["keys"] if key["path"].isidentifier()]
@@ -561,6 +570,9 @@ def _generate_class(workload: Mapping[str, Any]) -> type[JobSpec]:
     def table(self: JobSpec) -> dict[str, Any]:
         """Returns the workload's table."""
         values = {key["path"]: _plain(getattr(self, key["path"])) for key in keys}
+        for key in keys:
+            if key["value_type"] == "list of text":
+                values[key["path"]] = _to_texts(key["path"], values[key["path"]])
         return {workload["table"]: _without_none(**values)}
 
     lines = [f"{workload['summary']}.", "", "Args:"]

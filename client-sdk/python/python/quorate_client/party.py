@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import hashlib
 import json
+import operator
 import os
 import sys
 import threading
@@ -245,6 +246,20 @@ def _locate(path: _Folder | None) -> str | None:
     return None if path is None else str(Path(path).expanduser().absolute())
 
 
+def _count_rows(weight: Any) -> int:
+    """Returns a weight as an integer. Numpy and pandas often give a count as a float."""
+    if isinstance(weight, float | np.floating):
+        if not float(weight).is_integer():
+            raise ValueError(
+                f"weight is {weight}, but must be a whole number; pass this party's number of rows, not its share"
+            )
+        return int(weight)
+    try:
+        return operator.index(weight)
+    except TypeError:
+        raise TypeError(f"weight must be a number of rows, not {type(weight).__name__}") from None
+
+
 def _digest(vector: Any, weight: int) -> bytes:
     return hashlib.sha256(
         f"{weight} ".encode() + np.asarray(vector, dtype=np.float64).tobytes()
@@ -437,6 +452,7 @@ class Job:
         weights and buffers, and fails on a causal mask that holds `-inf`.
         """
         self._check("average")
+        weight = _count_rows(weight)
         own, rebuild = flatten(values, self.matches_names)
         vector, described = self._padded(own), describe_layout(values, self.matches_names)
         is_reordered = described != describe_layout(values)

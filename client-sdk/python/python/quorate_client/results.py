@@ -46,6 +46,16 @@ def _figures(found: Mapping[str, Any]) -> str:
     return ", ".join([f"{found['rows']} rows", *known])
 
 
+def _check_class(document: Any, reader: str, path: Path) -> None:
+    """Raises `Error` if a model's file needs another class than its `reader`."""
+    kind = document.get("kind") if isinstance(document, dict) else None
+    needed = {"vertical": "JoinedModel", "payments": "PaymentsModel"}.get(str(kind), "Model")
+    if needed != reader:
+        error = _core.Error(f"{path} is no {reader}; read it with {needed}.read")
+        error.code = "CONFIG"
+        raise error
+
+
 @dataclass(frozen=True)
 class Opened:
     """An opened sum."""
@@ -313,7 +323,9 @@ class Model:
         """Reads the file, and its `covers` if they are beside it."""
         path = Path(path).expanduser()
         text = path.read_text(encoding="utf-8")
-        return cls(json.loads(text), json.loads(_core.read_covers(text, path) or "null"))
+        document = json.loads(text)
+        _check_class(document, "Model", path)
+        return cls(document, json.loads(_core.read_covers(text, path) or "null"))
 
     def _remember_rows(self, rows: _core.Frame, party: str, schema: Schema | None) -> None:
         _training_rows[id(self)] = (rows, party, schema)

@@ -13,14 +13,14 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from os import PathLike
 from pathlib import Path
-from typing import Any, Self, overload
+from typing import Any, ClassVar, Self, overload
 
 import numpy as np
 from numpy.typing import NDArray
 
 from . import _core, binary
 from .frames import to_frame
-from .results import Model, PaymentScores
+from .results import Model, PaymentScores, _check_class
 from .schema import Schema
 
 SchemaSource = Schema | str | PathLike[str]
@@ -31,11 +31,16 @@ class _PackedModel:
     """A model that only the program can score with."""
 
     document: Mapping[str, Any] = field(repr=False)
+    #: The public class that reads this kind of file, also for its subclasses.
+    _class_name: ClassVar[str]
 
     @classmethod
     def read(cls, path: str | PathLike[str]) -> Self:
         """Reads the file of `save`, or the program's file of the same kind of model."""
-        return cls(json.loads(Path(path).expanduser().read_text(encoding="utf-8")))
+        file = Path(path).expanduser()
+        document = json.loads(file.read_text(encoding="utf-8"))
+        _check_class(document, cls._class_name, file)
+        return cls(document)
 
     def save(self, path: str | PathLike[str]) -> None:
         """Writes the file that `quorate predict` reads."""
@@ -45,6 +50,8 @@ class _PackedModel:
 @dataclass(frozen=True)
 class JoinedModel(_PackedModel):
     """A vertical model with the parts of all parties, as `train` returns it for an `identifier`."""
+
+    _class_name = "JoinedModel"
 
     def scores(self, tables: Sequence[Any]) -> NDArray[np.float64]:
         """Returns a value for each class and each row of the label holder, or NaN if a row has no score.
@@ -72,6 +79,8 @@ class JoinedModel(_PackedModel):
 @dataclass(frozen=True)
 class PaymentsModel(_PackedModel):
     """A fraud model, as `train_payments` returns it. It holds the training's account numbers."""
+
+    _class_name = "PaymentsModel"
 
     def scores(self, payments: Any, accounts: Mapping[str, Any]) -> PaymentScores:
         """Returns a score or a note for every payment, in their order.
