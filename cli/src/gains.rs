@@ -7,8 +7,14 @@ use serde_json::{Value, json};
 /// Stands for a figure that too few rows support.
 const NO_FIGURE: &str = "-";
 
+/// Smaller numbers are rounding errors.
+const MOST_DECIMALS: usize = 15;
+
 /// The name of the line for all banks together.
 const ALL: &str = "all";
+
+const WITHIN_BANKS: &str = "The line `all` ranks all rows in one list, which also rewards a model for knowing each bank's rate. \
+    The verdict compares the models within each bank.";
 
 const ADAPTED: &str = "AP adapted is that of the joint model mixed with a bank's own trees, as by `quorate model adapt`.";
 
@@ -79,15 +85,16 @@ impl Gains {
         Vec::from_iter(parts.into_iter().filter_map(list)).join("; ")
     }
 
-    /// Returns a warning if the joint model loses to the banks' own, over all rows.
+    /// Returns a warning if the joint model loses to the banks' own on average.
     pub(crate) fn warn_of_loss(&self) -> Option<String> {
-        let all = self.all.filter(|all| all.figures.loses())?;
-        let ((measure, _), [own, joint]) = all.figures.find_main();
+        let all = self.all.filter(|all| all.loses())?;
+        let ((measure, _), _) = all.figures.find_main();
+        let [alone, joint] = all.compared.map(|value| show_digits(value, 3));
         let chance =
             if all.verdict == Verdict::WithinChance { ", which can be chance" } else { "" };
         Some(format!(
-            "the joint model does no better than the model alone: its {measure} over all rows is {joint:.3} instead of \
-             {own:.3}{chance}. Try more rows, another --model, or a higher --epsilon if there is one"
+            "the joint model does no better than the model alone: its {measure} over all banks is {joint} instead of \
+             {alone}{chance}. Try more rows, another --model, or a higher --epsilon if there is one"
         ))
     }
 }
@@ -97,6 +104,16 @@ pub(crate) struct OtherModel<'a> {
     pub(crate) heading: &'static str,
     pub(crate) name: &'static str,
     pub(crate) precisions: &'a [Option<f64>],
+}
+
+/// Returns a number with at least so many `decimals`, and with more if it would otherwise show fewer than three digits.
+fn show_digits(value: f64, decimals: usize) -> String {
+    let shows_enough = |decimals: &usize| {
+        let text = format!("{value:.decimals$}");
+        text.trim_start_matches(['-', '0', '.']).len() >= 3
+    };
+    let decimals = (decimals..=MOST_DECIMALS).find(shows_enough).unwrap_or(decimals);
+    format!("{value:.decimals$}")
 }
 
 /// Returns the heading and the text of each cell. Scripts may read them by position, so new ones come last.
@@ -119,17 +136,20 @@ fn list_cells(
         }
         GainFigures::Number(errors) => vec![
             ("rows", errors.rows.to_string()),
-            ("RMSE alone", format!("{:.4}", errors.own_rmse)),
-            ("RMSE joint", format!("{:.4}", errors.joint_rmse)),
+            ("RMSE alone", show_digits(errors.own_rmse, 4)),
+            ("RMSE joint", show_digits(errors.joint_rmse, 4)),
         ],
     };
     cells.extend(
         others.map(|(heading, value)| (heading, value.map_or(NO_FIGURE.to_owned(), figure))),
     );
-    cells.extend(
-        [("mean score", gain.mean_score), ("true rate", gain.true_rate)]
-            .map(|(heading, value)| (heading, format!("{value:.4}"))),
-    );
+    let show_mean = |value: f64| match gain.figures {
+        GainFigures::Classes(_) => format!("{value:.4}"),
+        GainFigures::Number(_) => show_digits(value, 4),
+    };
+    let heading = if gain.has_margins { "mean margin" } else { "mean score" };
+    cells.push((heading, show_mean(gain.mean_score)));
+    cells.push(("true rate", show_mean(gain.true_rate)));
     cells
 }
 
@@ -196,6 +216,10 @@ impl GainTable {
             );
         }
         table.notes.extend(describe_choices(names, choices));
+        let [alone, joint] = all.figures.find_main().1;
+        if (joint > alone) != (all.compared[1] > all.compared[0]) {
+            table.notes.push(WITHIN_BANKS.to_owned());
+        }
         table.notes.extend((!small.is_empty()).then(|| {
             format!(
                 "Only the line `{ALL}` counts {}, because a line needs 10 rows of each class.",
@@ -256,6 +280,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn small_errors_keep_their_digits() {
+        let shown = [5.123e-6, 0.0, 0.0123, 812.5, -0.00104].map(|value| show_digits(value, 4));
+        assert_eq!(shown, ["0.00000512", "0.0000", "0.0123", "812.5000", "-0.00104"]);
+    }
+
+    #[test]
     fn a_bank_with_too_few_cases_counts_only_in_the_line_of_all() {
         let quality = |auc| ModelQuality {
             average_precision: Some(auc / 2.0),
@@ -270,7 +300,15 @@ mod tests {
                 joint: quality(joint),
                 own: quality(0.8),
             });
-            Some(Gain { figures, mean_score: 0.05, true_rate: 0.0625, verdict })
+            let compared = figures.find_main().1;
+            Some(Gain {
+                figures,
+                mean_score: 0.05,
+                true_rate: 0.0625,
+                verdict,
+                compared,
+                has_margins: false,
+            })
         };
         let gains = Gains {
             banks: vec![None, gain(600, 0.9, Verdict::Better)],

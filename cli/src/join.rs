@@ -21,6 +21,7 @@ use quorate_service::commands::operator_args::{SecretArgument, operator_of};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
@@ -127,9 +128,7 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     store.close().await;
     let (JoinedDeployment { name, services }, remaining) = joined?;
     if let [only] = remaining.as_slice() {
-        eprintln!(
-            "warning: only {only} is left, and sealed trees need two authorities; join a successor"
-        );
+        warning!("only {only} is left, and sealed trees need two authorities; join a successor");
     }
     if args.json {
         let services = to_json(&services);
@@ -174,7 +173,7 @@ async fn warn_of_kept_models(
             (None, Some(foreign)) => format!("{} joins", foreign.name),
             (None, None) => return false,
         };
-        eprintln!("warning: {}", model.warn_of(&change));
+        warning!("{}", model.warn_of(&change));
         true
     });
     Ok(models)

@@ -22,6 +22,7 @@ use quorate_service::audit_log::log_routes::{EVENTS_PAGE, EventReceipt};
 use quorate_service::commands::client::address;
 use quorate_service::commands::operator_args::{Operator, SecretArgument, either_service};
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::json;
 
 use super::export_files::{pack, write_file, write_folder};
@@ -276,8 +277,8 @@ impl DownloadedLog {
         }
         if missing > 0 {
             let service = &self.service;
-            eprintln!(
-                "warning: {service} lacks {missing} sets, because it was recovered or runs an earlier version; use an earlier \
+            warning!(
+                "{service} lacks {missing} sets, because it was recovered or runs an earlier version; use an earlier \
                  export, or restart the upgraded service"
             );
         }
@@ -290,10 +291,7 @@ async fn export(args: LogExportArgs) -> anyhow::Result<()> {
     let mut log = DownloadedLog::fetch(&client, job, !args.without_events).await?;
     if !job.is_empty() && !log.files.keys().any(|path| path.starts_with("jobs/")) {
         // The log is still evidence, also of a job that was deleted or never reached this service.
-        eprintln!(
-            "warning: {} has no manifest of a job that begins with {job}; check --job",
-            log.service
-        );
+        warning!("{} has no manifest of a job that begins with {job}; check --job", log.service);
     }
     if args.with_sets {
         log.add_sets(&client).await?;

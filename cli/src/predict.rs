@@ -17,6 +17,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_client::table::{ReadOptions, spreadsheet_text};
 use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
+use quorate_service::warning;
 
 use super::card::NOISY_FIGURES;
 use super::output_file::OutputArg as _;
@@ -228,11 +229,12 @@ fn score(
     let own = args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
     let (origin, id, amount) =
         (&args.rows.as_path().into(), args.id.as_deref(), args.amount.as_deref());
-    let scored = ScoredTable::read(
-        model,
-        ScoringInput { origin, options, schema: &own, id, amount, reads_all: args.add.is_some() },
-    )?;
     let schema = model.schema()?;
+    let names = schema.columns.iter().map(|column| column.name.as_str());
+    let lenient = &Vec::from_iter(names.filter(|name| args.limits.find(name).is_some()));
+    let reads_all = args.add.is_some();
+    let input = ScoringInput { origin, options, schema: &own, id, amount, reads_all, lenient };
+    let scored = ScoredTable::read(model, input)?;
     args.limits.check_names(|| schema.column_names())?;
     args.limits.enforce("", &scored.check)?;
     Ok(scored)
@@ -332,7 +334,7 @@ fn score_with_xgboost(
         };
         eprintln!("note: the model was best after {} rounds; {used}", best + 1);
     }
-    table.notes().iter().for_each(|note| eprintln!("warning: {note}"));
+    table.notes().iter().for_each(|note| warning!("{note}"));
     let stored = Table::read_stored(&args.rows, &args.table.options())?;
     let values = stored.as_ref().unwrap_or(table);
     // A row of totals is recognised by its numbers, which differ between the two readings.
@@ -342,8 +344,8 @@ fn score_with_xgboost(
         args.rows.display()
     );
     for name in model.find_percent_texts(values) {
-        eprintln!(
-            "warning: column {name} has percent signs, and the model receives `5 %` as 5; if it was trained on 0.05, \
+        warning!(
+            "column {name} has percent signs, and the model receives `5 %` as 5; if it was trained on 0.05, \
              write the column as fractions"
         );
     }

@@ -9,6 +9,7 @@ use quorate_client::party::DataSource;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, Table, TableOrigin, spreadsheet_text};
 use quorate_client::vertical::part::outputs;
+use quorate_service::warning;
 
 use super::unusable::UnusableLimits;
 
@@ -103,13 +104,13 @@ pub(super) fn run(
     for (party, table) in tables.iter().enumerate() {
         let (owner, check) = (&model.block(party)?.party, model.check_input(party, table)?);
         limits.enforce(&format!("{owner}: "), &check)?;
-        check.unusable_rows.iter().for_each(|(_, what)| eprintln!("warning: {owner}: {what}"));
+        check.unusable_rows.iter().for_each(|(_, what)| warning!("{owner}: {what}"));
     }
     let (results, table, names) = (model.score(&tables)?, &tables[0], outputs(spec));
     if let Some(first) = results.iter().find_map(|result| result.note.as_ref()) {
         let count = results.iter().filter(|result| result.note.is_some()).count();
-        eprintln!(
-            "warning: {count} of {} rows have no joint score; the column `note` says why. The first: {first}",
+        warning!(
+            "{count} of {} rows have no joint score; the column `note` says why. The first: {first}",
             results.len()
         );
     }

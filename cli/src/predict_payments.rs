@@ -16,6 +16,7 @@ use quorate_client::payments::record::NETWORK_COLUMNS;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::wire::Name;
+use quorate_service::warning;
 
 use super::predict_joined::is_named_after;
 use super::unusable::UnusableLimits;
@@ -91,7 +92,7 @@ pub(super) fn run(
     check.warnings = [warnings, notes, check.warnings].concat();
     limits.check_names(|| columns.iter())?;
     limits.enforce("", &check)?;
-    count_unscored(&lines).iter().for_each(|warning| eprintln!("warning: {warning}"));
+    count_unscored(&lines).iter().for_each(|warning| warning!("{warning}"));
     if let Some(choice) = alerts {
         lines.retain(|line| line.score.is_some());
         lines.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));

@@ -13,6 +13,7 @@ use quorate_client::schema_file::{Conflict, PartySchema, SchemaDocument};
 use quorate_client::table::ReadOptions;
 use quorate_client::table::args::TableArgs;
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::json;
 
 use super::remarks::print_remark;
@@ -208,7 +209,7 @@ fn print_scaling(table: &Table, schema: &Path, json: bool) -> anyhow::Result<()>
     let (schema, _) = PartySchema::read(schema)?.to_schema()?;
     let rows: Vec<usize> = (0..table.rows()).collect();
     let (data, losses) = Dataset::to_score(table, &schema, &rows)?;
-    losses.iter().for_each(|loss| eprintln!("warning: {loss}"));
+    losses.iter().for_each(|loss| warning!("{loss}"));
     let scaling = draft_scaling(&schema, &data)?;
     eprintln!(
         "note: these values disclose the rough means and deviations of this table to everyone who can read the job"

@@ -7,6 +7,7 @@ use quorate_runtime::invitations::{KnownService, ServiceKind};
 use quorate_runtime::service::Service;
 use quorate_service::access::OPERATOR_TOKEN;
 use quorate_service::commands::client;
+use quorate_service::warning;
 
 /// Whether everybody on its machine may use a service: it then lists its tokens to somebody who shows none.
 pub(super) async fn is_open(known: &KnownService) -> bool {
@@ -43,8 +44,8 @@ pub(super) async fn say_switched(
                 return;
             }
             if lacks_aggregator(service).await {
-                eprintln!(
-                    "warning: authority {name} knows no aggregator, so no job can begin. Run `quorate invite --aggregator --store \
+                warning!(
+                    "authority {name} knows no aggregator, so no job can begin. Run `quorate invite --aggregator --store \
                      {folder} >aggregator.line`, stop the aggregator, run `quorate join --store AGGREGATOR_DIR <aggregator.line` there, \
                      and start it again"
                 );

@@ -20,6 +20,7 @@ use quorate_service::access::{is_person, pem, role_name};
 use quorate_service::commands::operator_args::{Operator, SecretArgument, token_in};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::Value;
 
 use super::join::from_input;
@@ -192,8 +193,8 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             created.retain(|own| own.token.name != name && own.stems_from(name.as_str()));
             created.retain(|own| !is_expired(&own.token) && !own.suspended);
             if !created.is_empty() {
-                eprintln!(
-                    "warning: these tokens stem from {name} and still work; to revoke them, run `quorate token revoke --person {name}`"
+                warning!(
+                    "these tokens stem from {name} and still work; to revoke them, run `quorate token revoke --person {name}`"
                 );
                 created.iter().for_each(|token| eprintln!("  {}", describe(token)));
             }
@@ -241,8 +242,8 @@ async fn report_unheard(operator: &Operator) {
         && let Ok(checkup) = service.json::<Checkup>("/v1/doctor").await
         && checkup.findings.iter().any(|found| found.code == "AUTHORITY_AWAY")
     {
-        eprintln!(
-            "warning: until every authority is back, an older copy of the store can undo this unnoticed; \
+        warning!(
+            "until every authority is back, an older copy of the store can undo this unnoticed; \
              run `quorate store restored` on any copy before you start it"
         );
     }
@@ -272,22 +273,22 @@ fn report_enrolled(person: &str, trail: anyhow::Result<PersonTrail>) {
     let trail = match trail {
         Ok(trail) => trail,
         Err(error) => {
-            eprintln!(
-                "warning: cannot list the invited parties: {error:#}; run `quorate log --person {person}`"
+            warning!(
+                "cannot list the invited parties: {error:#}; run `quorate log --person {person}`"
             );
             return;
         }
     };
     for party in &trail.enrolled {
         let party = Clean(party.as_str());
-        eprintln!(
-            "warning: party {party} stays enrolled, and its invitation stems from {person}; to remove it, run `quorate \
+        warning!(
+            "party {party} stays enrolled, and its invitation stems from {person}; to remove it, run `quorate \
              party remove {party}`"
         );
     }
     if trail.has_enrolled_aggregator {
-        eprintln!(
-            "warning: the aggregator's invitation stems from {person}; to replace it, run `quorate invite --aggregator`"
+        warning!(
+            "the aggregator's invitation stems from {person}; to replace it, run `quorate invite --aggregator`"
         );
     }
 }
@@ -303,8 +304,8 @@ fn report_remaining_access(person: &str, tokens: &[TokenDetails]) {
     };
     let unattributed: Vec<&TokenDetails> = tokens.iter().filter(is_unattributed).collect();
     if !unattributed.is_empty() {
-        eprintln!(
-            "warning: anyone with operator.token may have created these tokens; if {person} may hold one, run `quorate \
+        warning!(
+            "anyone with operator.token may have created these tokens; if {person} may hold one, run `quorate \
              token revoke --person NAME` with its name"
         );
         unattributed.iter().for_each(|token| eprintln!("  {}", describe(token)));

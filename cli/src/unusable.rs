@@ -6,14 +6,16 @@ use quorate_client::internal::InputCheck;
 use quorate_client::learn::data::UnusableValues;
 use quorate_client::scoring::OTHERWISE;
 use quorate_protocols::workload::Schema;
+use quorate_service::warning;
 
 /// Rows from which an empty column is no accident.
 const LEAST_ROWS: usize = 100;
 
 #[derive(Debug, Args)]
 pub(super) struct UnusableLimits {
-    /// Maximum fraction of a column's values that may be outside the model's range or categories. An empty column counts as 1, and
-    /// `model evaluate` also counts missing labels, and gaps in numbers that had none. It also limits the rows that cannot be read. Beyond it, the command fails.
+    /// Maximum fraction of a column's values that may be outside the model's range or categories. Cells that cannot be read
+    /// count too, and so do gaps in numbers that had none. An empty column counts as 1, and `model evaluate` also counts missing
+    /// labels. The flag also limits the rows that get no score. Beyond it, the command fails.
     /// Repeat the flag to give a column its own limit, such as `merchant=0.9`.
     #[arg(long, alias = "lose", value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]
     max_unusable_share: Vec<(Option<String>, f64)>,
@@ -53,8 +55,10 @@ impl UnusableLimits {
 
     /// Prints the warnings of a scorer, and fails if its table is beyond a limit or has no usable row. `owner` begins each warning.
     pub(super) fn enforce(&self, owner: &str, check: &InputCheck) -> anyhow::Result<()> {
-        check.warnings.iter().for_each(|warning| eprintln!("warning: {owner}{warning}"));
-        self.check_losses(&[], &check.losses)?;
+        check.warnings.iter().for_each(|warning| warning!("{owner}{warning}"));
+        self.check_losses(&check.losses, |loss| {
+            check.broken_cells.get(&loss.column).copied().unwrap_or(0)
+        })?;
         if let Some((1.0.., what)) = &check.unusable_rows {
             bail!("{owner}{what}. Correct the export");
         }
@@ -70,14 +74,20 @@ impl UnusableLimits {
         losses: &[UnusableValues],
     ) -> anyhow::Result<()> {
         self.check_names(|| schema.column_names())?;
-        self.check_losses(complete, losses)
+        self.check_losses(losses, |loss| {
+            if complete.contains(&loss.column.as_str()) { loss.missing } else { 0 }
+        })
     }
 
-    fn check_losses(&self, complete: &[&str], losses: &[UnusableValues]) -> anyhow::Result<()> {
+    fn check_losses(
+        &self,
+        losses: &[UnusableValues],
+        count_broken: impl Fn(&UnusableValues) -> usize,
+    ) -> anyhow::Result<()> {
         for loss in losses {
             let is_empty = loss.missing == loss.rows && loss.rows >= LEAST_ROWS;
-            let counts_gaps = is_empty || complete.contains(&loss.column.as_str());
-            let gaps = if counts_gaps { loss.missing as f64 / loss.rows as f64 } else { 0.0 };
+            let broken = if is_empty { loss.missing } else { count_broken(loss) };
+            let gaps = broken as f64 / loss.rows.max(1) as f64;
             let share = loss.share() + gaps;
             let remedy = if gaps > loss.share() { "Correct the export" } else { OTHERWISE };
             if self.find(&loss.column).is_some_and(|most| share > most) {

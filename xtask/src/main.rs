@@ -9,7 +9,8 @@
 //! - `names`: prints which files name each workload, and where code of all protocols names one of them; a workload is
 //!   named in its own files and in the lists of all;
 //! - `released`: writes the test that everything which a release exported can still be used; with `--check`, every newer
-//!   public name has its reason in `xtask/new-names.txt`.
+//!   public name has its reason in `xtask/new-names.txt`;
+//! - `warnings`: commands print warnings only through `tell`.
 
 mod imports;
 mod lab;
@@ -18,6 +19,7 @@ mod licences;
 mod names;
 mod released;
 mod shipped;
+mod warnings;
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
@@ -33,6 +35,7 @@ fn main() -> ExitCode {
         (Some("lab"), None) => lab::check_builds(),
         (Some("licences"), None) => licences(),
         (Some("imports"), None) => imports(),
+        (Some("warnings"), None) => warnings::check(root()),
         (Some("released"), None) => released::write(root()),
         (Some("released"), Some(flag)) if flag == "--check" => released::check_new_names(root()),
         (Some("names"), None) => names::list(root()).map(|names| {
@@ -40,7 +43,7 @@ fn main() -> ExitCode {
             names.findings
         }),
         _ => Ok(vec![
-            "usage: cargo xtask layers | imports | lab | licences | names | released [--check]"
+            "usage: cargo xtask layers | imports | lab | licences | names | released [--check] | warnings"
                 .to_owned(),
         ]),
     };

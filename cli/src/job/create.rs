@@ -26,6 +26,7 @@ use quorate_runtime::service::Service;
 use quorate_service::commands::client::service;
 use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
+use quorate_service::warning;
 
 use super::from_schema::{self, JobFlags};
 use super::monthly::MonthlyFlags;
@@ -284,8 +285,8 @@ async fn create_job(
         (None, Some(schema), _) => from_schema::training(schema, &args.settings, tell)?,
         (None, None, Some(model)) => {
             if model.workload.is_robust() {
-                eprintln!(
-                    "warning: a continued training is not robust, so it has no bound and no proof; to keep them, train from \
+                warning!(
+                    "a continued training is not robust, so it has no bound and no proof; to keep them, train from \
                      scratch with the job file"
                 );
             }
@@ -597,7 +598,7 @@ async fn follow(client: &Service, job: Hex32) {
     };
     let Some(status) = status else { return };
     if let Some(outcome @ JobOutcome::Failed { .. }) = &status.outcome {
-        eprintln!("warning: the job {}", outcome_text(outcome));
+        warning!("the job {}", outcome_text(outcome));
     } else if let Some(why) = status.waits_for().filter(|_| status.registers()) {
         eprintln!("{why}; `quorate job watch {job}` follows the job");
     }

@@ -20,6 +20,7 @@ use quorate_client::schema_file::{PartySchema, SchemaDocument};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Fairness, Robust, Schema, Workload};
 use quorate_service::commands::serve::parse_name;
+use quorate_service::warning;
 
 use super::training_flags::TrainingFlags;
 use crate::remarks::{RemarkSink, print_remark};
@@ -110,7 +111,7 @@ impl JobFlags {
             ("--rounds", self.training.rounds.is_some() && !is_continued),
         ] {
             if is_given {
-                eprintln!("warning: {flag} has no effect, because {why}");
+                warning!("{flag} has no effect, because {why}");
             }
         }
     }

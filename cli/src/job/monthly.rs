@@ -12,6 +12,7 @@ use quorate_runtime::clock::now_ms;
 use quorate_runtime::service::Service;
 use quorate_runtime::transport::CallError;
 use quorate_service::commands::client::say_waits;
+use quorate_service::warning;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::create::{CreateArgs, create_and_announce};
@@ -165,7 +166,7 @@ impl MonthlyRun<'_> {
             NextStep::Replace(parties) if self.created < ATTEMPTS => {
                 let why = newest.outcome.as_ref().map(outcome_text).or_else(|| newest.waits_for());
                 let (job, why) = (short(&newest.job), why.unwrap_or_default());
-                eprintln!("warning: a job for {parties} parties replaces job {job}: {why}");
+                warning!("a job for {parties} parties replaces job {job}: {why}");
                 self.cancel(&newest).await?;
                 self.args.settings.parties = Some(parties);
                 self.create().await

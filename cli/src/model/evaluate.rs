@@ -25,6 +25,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_protocols::text::Clean;
 use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE};
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::{Value, json};
 
 use crate::export_faults::require_review;
@@ -93,7 +94,7 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     let lost: Vec<String> = losses.iter().map(ToString::to_string).collect();
-    [table.notes(), &doubts, &notes, &lost].concat().iter().for_each(|n| eprintln!("warning: {n}"));
+    [table.notes(), &doubts, &notes, &lost].concat().iter().for_each(|n| warning!("{n}"));
     let (column, missing) = (schema.target.clone(), rows.rows - rows.count());
     losses.push(UnusableValues { column, rows: rows.rows, missing, ..UnusableValues::default() });
     let complete =

@@ -10,6 +10,7 @@ use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::result_file::replace_file;
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::json;
 
 use crate::output_file::{OutputArg as _, check_ending};
@@ -53,15 +54,10 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
     };
     let exported = exported.with_context(|| format!("cannot export {}", args.model.display()))?;
     if covers.is_some() {
-        eprintln!(
-            "warning: {}; to share the file, export it with --no-covers",
-            OwnCovers::EXPORT_NOTE
-        );
+        warning!("{}; to share the file, export it with --no-covers", OwnCovers::EXPORT_NOTE);
     }
     if model.is_adapted() {
-        eprintln!(
-            "warning: an adapted model describes your own rows, so this export is not for sharing"
-        );
+        warning!("an adapted model describes your own rows, so this export is not for sharing");
     }
     let ExportedModel { content, inputs, output } = &exported;
     match &args.out {

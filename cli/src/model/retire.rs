@@ -14,6 +14,7 @@ use quorate_service::commands::client::say_waits;
 use quorate_service::commands::operator_args::Operator;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::json;
 
 use crate::job_ids::{beginning_of_id, short};
@@ -81,8 +82,8 @@ async fn retire_at_party(store: &Store, name: &Name, job: &str) -> anyhow::Resul
     let http = Transport::new(PATIENCE)?.telling(say_waits());
     let announced = announce_retirement(store, &http, name, &ledger).await;
     if let Err(error) = &announced {
-        eprintln!(
-            "warning: the authority has not confirmed the retirement, so payments between other banks can still get a \
+        warning!(
+            "the authority has not confirmed the retirement, so payments between other banks can still get a \
              score; repeat this command later: {error}"
         );
     }

@@ -55,6 +55,7 @@ use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::http::observe::end_logs;
 use quorate_service::http::serve::signals;
 use quorate_service::say;
+use quorate_service::warning;
 use serde_json::{Value, json};
 
 use self::consent::UnderWay;
@@ -511,7 +512,7 @@ async fn connect_and_work(args: &mut Participation) -> anyhow::Result<Name> {
         bail!("{}", fault.text);
     }
     let faults = if args.check { args.find_export_faults().await? } else { Vec::new() };
-    faults.iter().for_each(|fault| eprintln!("warning: {fault}"));
+    faults.iter().for_each(|fault| warning!("{fault}"));
     let party = connect(args).await?;
     do_jobs(&party, args, fault, faults).await?;
     Ok(party.name().clone())

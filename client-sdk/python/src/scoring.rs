@@ -85,6 +85,7 @@ impl Scorer {
             id: None,
             amount,
             reads_all: false,
+            lenient: &[],
         };
         let mut scored = py
             .detach(|| ScoredTable::read(&self.model, input))

@@ -31,6 +31,14 @@ def test_two_calls_score_later_rows(tmp_path):
     model.save(tmp_path / "model.json")
     again = quorate.JoinedModel.read(tmp_path / "model.json").scores(later)
     assert np.array_equal(again, scores, equal_nan=True)
+    for other in (quorate.Model, quorate.PaymentsModel):
+        with pytest.raises(quorate.Error, match=r"read it with JoinedModel\.read"):
+            other.read(tmp_path / "model.json")
+
+    column = later[1].drop(columns="id").select_dtypes("number").columns[0]
+    later[1][column] *= -1000
+    with pytest.warns(UserWarning, match=f"column {column}: .* beyond the job's range"):
+        model.scores(later)
 
 
 def test_schemas_make_a_job_and_the_default_quorum_works():

@@ -1,6 +1,7 @@
 //! Rows as a schema sees them.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt;
 
 use quorate_protocols::workload::{
@@ -112,6 +113,16 @@ pub(crate) struct ColumnReader<'a> {
     /// What the last row has added to the loss.
     last: Lost,
     fills: Fills,
+    /// The cells that could not be read, and count as missing.
+    unreadable_cells: usize,
+}
+
+/// Rows to be scored, and what the model has no place for.
+pub(crate) struct ReadRows {
+    pub(crate) data: Dataset,
+    pub(crate) losses: Vec<UnusableValues>,
+    /// The number of unreadable cells in each column that has any.
+    pub(crate) unreadable: BTreeMap<String, usize>,
 }
 
 /// Which cells are read as a gap though the column has none.
@@ -273,7 +284,16 @@ impl<'a> ColumnReader<'a> {
     ) -> Self {
         let loss = UnusableValues { column: column.name.clone(), ..UnusableValues::default() };
         let gap = nothing(&column.kind);
-        Self { table, position, kind, gap, loss, last: Lost::Nothing, fills: Fills::None }
+        Self {
+            table,
+            position,
+            kind,
+            gap,
+            loss,
+            last: Lost::Nothing,
+            fills: Fills::None,
+            unreadable_cells: 0,
+        }
     }
 
     /// One that reads a missing number where the column has none.
@@ -427,6 +447,7 @@ impl<'a> ColumnReader<'a> {
             _ => None,
         };
         self.lose(Lost::Missing, row, text);
+        self.unreadable_cells += 1;
         self.gap
     }
 
@@ -594,8 +615,31 @@ impl Dataset {
             let reader = ColumnReader::with_optional_role(table, column, reads_roles)?;
             Ok(if fills { reader.filling() } else { reader })
         };
-        let mut columns =
-            schema.columns.iter().map(reader).collect::<Result<Vec<_>, LearnError>>()?;
+        let columns = schema.columns.iter().map(reader).collect::<Result<_, LearnError>>()?;
+        let read = Self::read_columns(columns, schema, rows)?;
+        Ok((read.data, read.losses))
+    }
+
+    /// As [`Dataset::to_score`] for all rows, but an unreadable cell of the `lenient` columns counts as missing.
+    pub(crate) fn to_score_leniently(
+        table: &Table,
+        schema: &Schema,
+        lenient: &[&str],
+    ) -> Result<ReadRows, LearnError> {
+        let mut columns = Vec::new();
+        for column in &schema.columns {
+            let reader = ColumnReader::with_optional_role(table, column, false)?;
+            let is_lenient = lenient.contains(&column.name.as_str());
+            columns.push(if is_lenient { reader.reading_all() } else { reader.filling() });
+        }
+        Self::read_columns(columns, schema, &Vec::from_iter(0..table.rows()))
+    }
+
+    fn read_columns(
+        mut columns: Vec<ColumnReader<'_>>,
+        schema: &Schema,
+        rows: &[usize],
+    ) -> Result<ReadRows, LearnError> {
         let mut out = Self { labels: vec![0; rows.len()], ..Self::with_room(schema, rows.len()) };
         for &row in rows {
             for column in &mut columns {
@@ -604,7 +648,11 @@ impl Dataset {
                 out.levels.extend(level);
             }
         }
-        Ok((out, columns.into_iter().filter_map(ColumnReader::loss).collect()))
+        let broken = columns.iter().filter(|reader| reader.unreadable_cells > 0);
+        let unreadable =
+            broken.map(|reader| (reader.loss.column.clone(), reader.unreadable_cells)).collect();
+        let losses = columns.into_iter().filter_map(ColumnReader::loss).collect();
+        Ok(ReadRows { data: out, losses, unreadable })
     }
 
     /// Returns whether a row counts.

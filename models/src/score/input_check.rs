@@ -1,6 +1,8 @@
 //! Implements the one check of the rows that any model scores: their ranges, their signs, and the rows without a score.
 
-use quorate_protocols::workload::{Column, ColumnPart, Schema};
+use std::collections::BTreeMap;
+
+use quorate_protocols::workload::{Column, ColumnKind, ColumnPart, Quantity, Schema};
 
 use super::scoring::OTHERWISE;
 use crate::error::LearnError;
@@ -10,11 +12,16 @@ use crate::rows::units::{doubt_reaches, is_mostly_lost};
 use crate::schema_file::SchemaDocument;
 use crate::table::Table;
 
+/// Rows among which a column is constant by chance in under 5 % of the files, if 1 % of its values differ from the rest.
+const CONSTANT_ROWS: usize = 300;
+
 /// What a scorer has found in one table.
 #[derive(Clone, Debug, Default)]
 pub struct InputCheck {
     /// The values that the model has no place for, column by column.
     pub losses: Vec<UnusableValues>,
+    /// For each column, its unreadable cells, and its empty ones if it had no gaps in the training.
+    pub broken_cells: BTreeMap<String, usize>,
     /// All findings in words, except the unusable rows.
     pub warnings: Vec<String>,
     /// The columns whose unit may be another one.
@@ -37,7 +44,8 @@ impl InputCheck {
         let doubts = doubt_reaches(schema, reaches, table.rows());
         warnings.extend(doubts.iter().map(|doubt| doubt.text.clone()));
         warnings.extend(table.warn_of_local_times(&schema.columns));
-        Self { losses, warnings, doubts, unusable_rows: None }
+        warnings.extend(warn_of_constants(table, &schema.columns));
+        Self { losses, warnings, doubts, ..Self::default() }
     }
 
     /// Checks the `columns` of a party of a vertical model, which scores no row with an unreadable cell.
@@ -104,4 +112,40 @@ impl InputCheck {
             ))),
         }
     }
+}
+
+/// Returns a warning about the numeric columns that have one value in all rows.
+fn warn_of_constants(table: &Table, columns: &[Column]) -> Option<String> {
+    let rows = table.rows();
+    if rows < CONSTANT_ROWS {
+        return None;
+    }
+    let constant = columns.iter().filter(|column| is_constant(table, column).unwrap_or(false));
+    let names = Vec::from_iter(constant.map(|column| column.name.as_str()));
+    let subject = match names.len() {
+        0 => return None,
+        1 => "it",
+        _ => "these",
+    };
+    Some(format!(
+        "all {rows} rows have the same number in {}. If {subject} varied in the training, the scores are wrong; correct the export",
+        names.join(", ")
+    ))
+}
+
+/// Dates and their parts never count as constant, because a file may hold a single day.
+fn is_constant(table: &Table, column: &Column) -> Option<bool> {
+    let is_number = matches!(
+        column.kind,
+        ColumnKind::Numeric { .. } | ColumnKind::Measure { of: Quantity::Number, .. }
+    );
+    let (_, time_part) = table.locate(&column.name).ok()?;
+    if !is_number || time_part.is_some() {
+        return Some(false);
+    }
+    let mut reader = ColumnReader::new(table, column).ok()?;
+    let first = reader.read(0).ok()?;
+    let are_equal = (1..table.rows()).all(|row| reader.read(row).is_ok_and(|value| value == first));
+    // Empty and clipped cells read alike too, but have their own warning.
+    Some(are_equal && reader.loss().is_none())
 }

@@ -3,7 +3,7 @@
 use quorate_protocols::workload::{ColumnPart, Workload};
 
 use super::input_check::InputCheck;
-use super::scoring::RowsToScore;
+use super::scoring::read_and_check;
 use super::threshold::AlertChoice;
 use crate::error::LearnError;
 use crate::learn::boost::{Ensemble, OwnCovers};
@@ -30,6 +30,8 @@ pub struct ScoringInput<'a> {
     pub amount: Option<&'a str>,
     /// Whether the caller reads all columns.
     pub reads_all: bool,
+    /// The columns in which an unreadable cell counts as missing, because the caller limits their share.
+    pub lenient: &'a [&'a str],
 }
 
 /// A table with the scores of a model.
@@ -50,7 +52,7 @@ impl ScoredTable {
     /// # Errors
     /// [`LearnError::Data`] when the table cannot be read, or does not fit the model.
     pub fn read(model: &ModelFile, input: ScoringInput<'_>) -> Result<Self, LearnError> {
-        let ScoringInput { origin, options, schema: own, id, amount, reads_all } = input;
+        let ScoringInput { origin, options, schema: own, id, amount, reads_all, lenient } = input;
         let schema = model.schema()?;
         if amount.is_some() && schema.classes.len() != 2 {
             return Err(LearnError::Data("an amount needs a target with two classes".to_owned()));
@@ -58,13 +60,13 @@ impl ScoredTable {
         let used = schema.columns.iter().map(|column| column.name.as_str()).chain(id).chain(amount);
         let (mut table, warnings) =
             own.read_table(origin, options, &schema.target, (!reads_all).then(|| used.collect()))?;
-        let rows = RowsToScore::read(&mut table, schema, &OwnColumns::default()).map_err(|error| {
+        let rows = read_and_check(&mut table, schema, &OwnColumns::default(), lenient).map_err(|error| {
             LearnError::Data(format!(
                 "the rows do not fit the model; use --schema to map their column names, values and units: {error}"
             ))
         });
-        let RowsToScore { data, losses, warnings: more } = rows?;
-        let mut check = InputCheck { losses, warnings, ..InputCheck::default() };
+        let (data, mut check) = rows?;
+        let more = std::mem::replace(&mut check.warnings, warnings);
         if !check.check_signs(&table, own) {
             let (losses, warnings): (Vec<_>, Vec<_>) =
                 doubt_signs(model, &data).into_iter().unzip();

@@ -1,6 +1,6 @@
 //! Rows that a finished model scores, read in the same way for the command line, programs and pipelines.
 
-use quorate_protocols::workload::Schema;
+use quorate_protocols::workload::{ColumnKind, Schema};
 
 use super::input_check::InputCheck;
 use crate::error::LearnError;
@@ -31,23 +31,83 @@ impl RowsToScore {
     /// # Errors
     /// [`LearnError::Data`] when a column is absent, or has a text where numbers stand.
     pub fn read(table: &mut Table, schema: &Schema, own: &OwnColumns) -> Result<Self, LearnError> {
-        let units = own.warn_of_units(table);
-        table.adapt(&own.for_table(table).of_rows(table, &schema.target))?;
-        let absent = table.fill_absent_times(&schema.columns);
-        let rows: Vec<usize> = (0..table.rows()).collect();
-        let (data, losses) = Dataset::to_score(table, schema, &rows)?;
-        let InputCheck { losses, warnings, .. } =
-            InputCheck::new(table, schema, losses, find_reaches(&data));
-        let warnings = [table.notes(), &units, &absent, &warnings].concat();
-        Ok(Self { data, losses, warnings })
+        let (data, check) = read_and_check(table, schema, own, &[])?;
+        Ok(Self { data, losses: check.losses, warnings: check.warnings })
     }
+}
+
+/// Implements [`RowsToScore::read`]. An unreadable cell of the `lenient` columns counts as missing.
+pub(super) fn read_and_check(
+    table: &mut Table,
+    schema: &Schema,
+    mapping: &OwnColumns,
+    lenient: &[&str],
+) -> Result<(Dataset, InputCheck), LearnError> {
+    let units = mapping.warn_of_units(table);
+    table.adapt(&mapping.for_table(table).of_rows(table, &schema.target))?;
+    let absent = table.fill_absent_times(&schema.columns);
+    let read = Dataset::to_score_leniently(table, schema, lenient)?;
+    let mut check = InputCheck::new(table, schema, read.losses, find_reaches(&read.data));
+    check.warnings = [table.notes(), &units, &absent, &check.warnings].concat();
+    check.broken_cells = read.unreadable;
+    for loss in &check.losses {
+        let column = schema.columns.iter().find(|column| column.name == loss.column);
+        // Inference gives this kind only to a column without gaps.
+        if column.is_some_and(|column| matches!(column.kind, ColumnKind::Numeric { .. })) {
+            check.broken_cells.insert(loss.column.clone(), loss.missing);
+        }
+    }
+    Ok((read.data, check))
 }
 
 #[cfg(test)]
 mod tests {
-    use quorate_protocols::workload::{Column, ColumnKind};
+    use quorate_protocols::workload::{Column, Missing, Quantity};
 
     use super::*;
+
+    /// Returns a schema whose `amount` had no gaps in the training, unlike its `age`.
+    fn make_schema() -> Schema {
+        let amount = ColumnKind::Numeric { offset: 0.0, scale_log2: 7 };
+        let age = ColumnKind::Measure {
+            of: Quantity::Number,
+            offset: 0.0,
+            scale_log2: 7,
+            missing: Missing::Marked,
+        };
+        let columns = vec![
+            Column { name: "amount".into(), kind: amount },
+            Column { name: "age".into(), kind: age },
+        ];
+        Schema { columns, target: "fraud".into(), classes: vec!["0".into(), "1".into()] }
+    }
+
+    fn check(rows: &str, lenient: &[&str]) -> Result<InputCheck, LearnError> {
+        let mut table = Table::parse(format!("amount,age\n{rows}").as_bytes()).unwrap();
+        Ok(read_and_check(&mut table, &make_schema(), &OwnColumns::default(), lenient)?.1)
+    }
+
+    #[test]
+    fn unreadable_cells_and_new_gaps_are_broken_but_known_gaps_are_not() {
+        let rows = "5,30\n,33\nopen,\n7,old\n8,41\n9,42\n";
+        let broken = check(rows, &["amount", "age"]).unwrap().broken_cells;
+        assert_eq!(broken, [("amount".to_owned(), 2), ("age".to_owned(), 1)].into());
+        assert!(check(rows, &["amount"]).unwrap_err().to_string().contains("old"));
+    }
+
+    #[test]
+    fn only_many_equal_numbers_give_a_warning() {
+        let warn = |rows: String| check(&rows, &[]).unwrap().warnings;
+        let zeros = "0,30\n0,31\n";
+        assert_eq!(warn(zeros.repeat(149)), [""; 0]);
+        assert_eq!(warn(zeros.repeat(150) + "20,30\n"), [""; 0]);
+        assert_eq!(
+            warn(zeros.repeat(150)),
+            [
+                "all 300 rows have the same number in amount. If it varied in the training, the scores are wrong; correct the export"
+            ]
+        );
+    }
 
     #[test]
     fn rows_without_a_label_are_scored_with_the_lines_of_their_own_file() {

@@ -1,5 +1,7 @@
 //! Compares a joint model with a party's own on rows that neither has seen, for every kind of model.
 
+use std::ops::Range;
+
 use serde::Serialize;
 
 use super::super::compare::{JointAndOwn, JointAndOwnErrors, LEAST_ROWS, ModelQuality};
@@ -26,6 +28,8 @@ pub struct PairedScores {
     classes: usize,
     is_weighted: bool,
     rows: Vec<PairedRow>,
+    /// The rows of each bank, if these are the rows of several.
+    banks: Vec<Range<usize>>,
 }
 
 /// A bank's own model beside the joint one, and beside the result of its last step if it has one.
@@ -62,6 +66,20 @@ pub struct Gain {
     /// What that mean should be: the share of cases, the mean number, or the share of rows with the likeliest class.
     pub true_rate: f64,
     pub verdict: Verdict,
+    /// The main measure of the own and of the joint model, on which the verdict rests. For several banks, it is the mean of theirs.
+    #[serde(skip)]
+    pub compared: [f64; 2],
+    /// Whether the scores are margins, and so no rates.
+    #[serde(skip)]
+    pub has_margins: bool,
+}
+
+impl Gain {
+    /// Returns whether the joint model has the worse figure, by chance or not.
+    #[must_use]
+    pub fn loses(self) -> bool {
+        self.figures.measure_lead(self.compared) <= -LEAST_GAIN
+    }
 }
 
 impl GainFigures {
@@ -79,18 +97,13 @@ impl GainFigures {
         }
     }
 
-    /// Returns by how much the joint model is better. For an error, that is a share of the own one.
-    fn measure_lead(self) -> f64 {
-        match self.find_main() {
-            ((_, true), [own, joint]) => (own - joint) / own,
-            (_, [own, joint]) => joint - own,
+    /// Returns by how much the joint model is better, given two values of the main measure. For an error, that is a share of the
+    /// own one.
+    fn measure_lead(self, [alone, joint]: [f64; 2]) -> f64 {
+        match self {
+            Self::Number(_) => (alone - joint) / alone,
+            Self::Classes(_) => joint - alone,
         }
-    }
-
-    /// Returns whether the joint model has the worse figure, by chance or not.
-    #[must_use]
-    pub fn loses(self) -> bool {
-        self.measure_lead() <= -LEAST_GAIN
     }
 }
 
@@ -108,7 +121,7 @@ impl PairedScores {
         };
         let rows =
             truths.into_iter().zip(own.into_iter().zip(joint)).enumerate().map(pair).collect();
-        Self { classes, is_weighted: weights.is_some(), rows }
+        Self { classes, is_weighted: weights.is_some(), rows, banks: Vec::new() }
     }
 
     pub(crate) fn of_classes(classes: usize, labels: Vec<u32>, scores: [Vec<Vec<f64>>; 2]) -> Self {
@@ -122,17 +135,23 @@ impl PairedScores {
             weight: 1.0,
             scores: scores.map(|chance| vec![1.0 - chance, chance]),
         };
-        Self { classes: 2, is_weighted: false, rows: rows.map(pair).collect() }
+        Self { classes: 2, is_weighted: false, rows: rows.map(pair).collect(), banks: Vec::new() }
     }
 
     /// Returns the rows of all `parts` together. Each keeps the score of its own party's model.
     #[must_use]
     pub fn join(parts: Vec<Self>) -> Self {
+        let mut banks = Vec::new();
+        let mut start = 0;
+        for part in &parts {
+            banks.push(start..start + part.rows.len());
+            start += part.rows.len();
+        }
         let add = |mut all: Self, part: Self| {
             all.rows.extend(part.rows);
             all
         };
-        parts.into_iter().reduce(add).unwrap_or_default()
+        Self { banks, ..parts.into_iter().reduce(add).unwrap_or_default() }
     }
 
     /// Puts another model's `scores` in place of the joint one's.
@@ -156,11 +175,35 @@ impl PairedScores {
         self.count_rarer() >= LEAST_ROWS
     }
 
-    /// Returns the figures of the rows that `counts` accepts, by their position.
-    fn measure(&self, counts: impl Fn(usize) -> bool) -> GainFigures {
-        let rows = Vec::from_iter(
-            self.rows.iter().enumerate().filter(|(at, _)| counts(*at)).map(|(_, row)| row),
-        );
+    /// Returns the main measure of both models on the rows that `counts` accepts, by their position.
+    ///
+    /// Ranks are compared within each bank, and averaged by the banks' rarer rows. One list of all banks' rows would reward the own
+    /// models for knowing their bank's rate.
+    fn compare(&self, counts: impl Fn(&usize) -> bool) -> [f64; 2] {
+        let mut sums = [0.0; 2];
+        let mut total = 0.0;
+        for bank in self.banks.iter().filter(|_| self.classes > 0) {
+            let figures = self.measure(bank.clone().filter(&counts));
+            let GainFigures::Classes(JointAndOwn { rows, positives, .. }) = figures else {
+                continue;
+            };
+            let weight = positives.map_or(rows, |cases| cases.min(rows - cases)) as f64;
+            let [alone, joint] = figures.find_main().1;
+            if weight > 0.0 && (alone + joint).is_finite() {
+                sums[0] += weight * alone;
+                sums[1] += weight * joint;
+                total += weight;
+            }
+        }
+        if total > 0.0 {
+            return sums.map(|sum| sum / total);
+        }
+        self.measure((0..self.rows.len()).filter(counts)).find_main().1
+    }
+
+    /// Returns the figures of the rows at these `positions`.
+    fn measure(&self, positions: impl Iterator<Item = usize>) -> GainFigures {
+        let rows = Vec::from_iter(positions.map(|at| &self.rows[at]));
         let weights = Vec::from_iter(rows.iter().map(|row| row.weight));
         if self.classes == 0 {
             let [own_rmse, joint_rmse] = [0, 1].map(|model| {
@@ -192,7 +235,7 @@ impl PairedScores {
 
     /// Returns the standard error of the lead, by a jackknife. Each group is a run of rows within each class, because
     /// neighbouring rows can belong to one customer.
-    fn estimate_error(&self) -> f64 {
+    fn estimate_error(&self, figures: GainFigures) -> f64 {
         let (groups, cases) = (JACKKNIFE.0, self.count_cases());
         let (sizes, mut seen) = ([self.rows.len() - cases, cases], [0, 0]);
         let choose = |row: &PairedRow| {
@@ -202,7 +245,8 @@ impl PairedScores {
         };
         let group_of = Vec::from_iter(self.rows.iter().map(choose));
         let leads = Vec::from_iter(
-            (0..groups).map(|group| self.measure(|row| group_of[row] != group).measure_lead()),
+            (0..groups)
+                .map(|group| figures.measure_lead(self.compare(|row| group_of[*row] != group))),
         );
         let (count, mean) = (groups as f64, leads.iter().sum::<f64>() / groups as f64);
         libm::sqrt(
@@ -213,17 +257,18 @@ impl PairedScores {
     /// Returns the figures of all rows, unless there are none or one of two classes is missing.
     #[must_use]
     pub fn list_figures(&self) -> Option<GainFigures> {
-        (self.count_rarer() > 0).then(|| self.measure(|_| true))
+        (self.count_rarer() > 0).then(|| self.measure(0..self.rows.len()))
     }
 
     /// As [`PairedScores::list_figures`], with the calibration and the verdict.
     #[must_use]
     pub fn judge(&self) -> Option<Gain> {
         let figures = self.list_figures()?;
-        let lead = figures.measure_lead();
+        let compared = self.compare(|_| true);
+        let lead = figures.measure_lead(compared);
         let is_clear = self.has_enough()
             && lead.abs() >= LEAST_GAIN
-            && lead.abs() > JACKKNIFE.1 * self.estimate_error();
+            && lead.abs() > JACKKNIFE.1 * self.estimate_error(figures);
         let verdict = match (is_clear, lead > 0.0) {
             (false, _) => Verdict::WithinChance,
             (true, true) => Verdict::Better,
@@ -239,7 +284,10 @@ impl PairedScores {
         let [mean_score, true_rate] = [0, 1].map(|at| {
             self.rows.iter().map(|row| row.weight * calibrate(row)[at]).sum::<f64>() / total
         });
-        Some(Gain { figures, mean_score, true_rate, verdict })
+        let is_margin = |score: &f64| !(0.0..=1.0).contains(score);
+        let has_margins =
+            self.classes > 0 && self.rows.iter().any(|row| row.scores[1].iter().any(is_margin));
+        Some(Gain { figures, mean_score, true_rate, verdict, compared, has_margins })
     }
 }
 
@@ -276,6 +324,30 @@ mod tests {
         assert!(count([0.2, 0.8], Verdict::Better) >= 95);
         assert!(count([0.8, 0.2], Verdict::Worse) >= 95);
         assert_eq!(draw_scores(0, 180, [0.0, 9.0]).judge().unwrap().verdict, Verdict::WithinChance);
+    }
+
+    #[test]
+    fn own_models_gain_nothing_from_knowing_their_bank_s_rate() {
+        let make_bank = |seed, step: usize, level: f64| {
+            let mut draw = RandomDraws::new(seed, "gain", 0);
+            let make_row = |at: usize| {
+                let is_case = at.is_multiple_of(step);
+                let alone = level + 0.1 * draw.unit();
+                let joint = (0.1 * f64::from(is_case) + draw.unit()) / 1.1;
+                (is_case, [alone, joint])
+            };
+            PairedScores::of_two_classes((0..4000).map(make_row))
+        };
+        let all = PairedScores::join(vec![
+            make_bank(1, 50, 0.0),
+            make_bank(2, 50, 0.0),
+            make_bank(3, 2, 0.5),
+        ]);
+        let gain = all.judge().unwrap();
+        let [alone, joint] = gain.figures.find_main().1;
+        assert!(joint < alone, "one list favours the own models");
+        assert_eq!(gain.verdict, Verdict::Better);
+        assert!(!gain.loses() && !gain.has_margins);
     }
 
     #[test]

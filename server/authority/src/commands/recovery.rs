@@ -22,6 +22,7 @@ use quorate_service::commands::operator_args::{at, token_in};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
+use quorate_service::warning;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -370,7 +371,7 @@ async fn warn_of_kept_models(places: &[String]) -> anyhow::Result<()> {
         models.extend(listed.unwrap_or_default());
     }
     for model in &models {
-        eprintln!("warning: {}", model.warn());
+        warning!("{}", model.warn());
     }
     if models.is_empty() {
         say!(
@@ -440,8 +441,8 @@ async fn fetch_accounts(store: &Store, places: &[String]) -> anyhow::Result<Vec<
 fn check_signer(backup: &[u8], expected: Option<&str>) -> anyhow::Result<()> {
     let actual = Hex32::from(identify_backup(backup)?);
     let Some(expected) = expected else {
-        eprintln!(
-            "warning: the backup was made with the key {actual}, which nothing confirms; compare it with the key that `quorate \
+        warning!(
+            "the backup was made with the key {actual}, which nothing confirms; compare it with the key that `quorate \
              backup` printed (--signer)"
         );
         return Ok(());
@@ -511,7 +512,7 @@ fn check_accepted(gap: &str, is_accepted: bool) -> anyhow::Result<()> {
         "{gap}, so spent epsilon may be missing and the accounts stay closed; use --as-at with another authority, or accept \
          this risk with --accept-missing-jobs"
     );
-    eprintln!("warning: {gap}, so spent epsilon may be missing");
+    warning!("{gap}, so spent epsilon may be missing");
     Ok(())
 }
 

@@ -59,6 +59,18 @@ pub fn tell(level: MessageLevel, text: impl Display) {
     }
 }
 
+/// Formats a warning, and prints it with [`tell`].
+#[doc(hidden)]
+#[macro_export]
+macro_rules! warning {
+    ($($text:tt)*) => {
+        $crate::commands::messages::tell(
+            $crate::commands::messages::MessageLevel::Warning,
+            format_args!($($text)*),
+        )
+    };
+}
+
 /// Prints a value as JSON if a parent process has asked for that, and otherwise nothing.
 pub fn tell_parent(value: &impl Serialize) {
     if is_json()
