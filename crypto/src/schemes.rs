@@ -1,7 +1,8 @@
 //! The registry: a line per scheme, ids never reused.
 
+use crate::fe::ddh::{CompactDdhMcfe, DdhMcfe, has_compact_form};
 use crate::masking::SecAggPlus;
-use crate::sum::SumScheme;
+use crate::sum::{SumScheme, SumShape};
 use crate::threshold::elgamal::ElGamal;
 #[cfg(feature = "paillier")]
 use crate::threshold::paillier::PAILLIER;
@@ -12,7 +13,7 @@ use crate::threshold::{KeyMaking, ThresholdScheme, ThresholdSum};
 /// Every scheme this build knows, laboratory ones only with their feature.
 static SCHEMES: &[&dyn SumScheme] = &[
     &crate::fe::pad::Pad,
-    &crate::fe::ddh::DdhMcfe,
+    &DdhMcfe,
     &crate::fe::rlwe::Rlwe,
     &SecAggPlus,
     &ThresholdSum(ElGamal),
@@ -31,7 +32,17 @@ pub fn all() -> &'static [&'static dyn SumScheme] {
 /// The scheme with this id.
 #[must_use]
 pub fn by_id(id: u16) -> Option<&'static dyn SumScheme> {
-    all().iter().copied().find(|scheme| scheme.info().id == id)
+    let compact: &'static dyn SumScheme = &CompactDdhMcfe;
+    all().iter().copied().chain([compact]).find(|scheme| scheme.info().id == id)
+}
+
+/// Returns the cheapest form of a scheme for sums of this shape. The form has the scheme's name, but can have an id of its own,
+/// and can rely on [`SumShape::bits`].
+#[doc(hidden)]
+#[must_use]
+pub fn fit_to_shape(scheme: &'static dyn SumScheme, shape: &SumShape) -> &'static dyn SumScheme {
+    let is_ddh = scheme.info() == DdhMcfe.info();
+    if is_ddh && has_compact_form(shape) { &CompactDdhMcfe } else { scheme }
 }
 
 /// The scheme with this name.

@@ -222,6 +222,7 @@ impl Registered {
 
     fn sum(&mut self, case: &SumCase) -> anyhow::Result<SumFigures> {
         let shape = case.shape()?;
+        self.scheme = schemes::fit_to_shape(self.scheme, &shape);
         self.scheme.check(&shape)?;
         let before = forget_peak();
         let mut figures = match self.kind {

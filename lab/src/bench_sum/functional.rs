@@ -10,6 +10,7 @@ use quorate_crypto::dlog;
 use quorate_crypto::fe::ddh;
 use quorate_crypto::fixed::{from_ring, to_ring};
 use quorate_crypto::keys::SharedKey;
+use quorate_crypto::schemes;
 use quorate_crypto::sum::{
     Contributor, ContributorRole, EncodedLen, KeyedNonce, Ring, StepInput, SumContext, SumScheme,
     SumShape,
@@ -88,6 +89,7 @@ impl FunctionalBench {
         ensure!((1..=63).contains(&args.bits), "bits must be within 1..=63");
         let shape = choose_shape(args.parties, args.dim, args.bits)?;
         let shape = SumShape { authorities: args.authorities, ..shape };
+        let scheme = schemes::fit_to_shape(scheme, &shape);
         scheme.check(&shape)?;
         let share_keys = |party| {
             let key = |authority| SharedKey::from_bytes(draw("bench key", party, authority));
@@ -196,7 +198,10 @@ impl FunctionalBench {
             opened.clear();
             from_ring(&words, ring, &mut opened)?;
             exact &= opened == expected;
-            let used = ddh::digits_of(ring);
+            let used = self.count_points();
+            if used == 1 {
+                digit_sums.iter_mut().zip(&expected).for_each(|(sums, whole)| sums[0] = *whole);
+            }
             steps += digit_sums
                 .iter()
                 .flat_map(|sums| sums.iter().take(used))
@@ -205,6 +210,12 @@ impl FunctionalBench {
             first = range.end;
         }
         Ok((times, steps, exact))
+    }
+
+    /// Returns the points of one value, if the scheme uses the group.
+    const fn count_points(&self) -> usize {
+        const POINT_BYTES: usize = 32;
+        self.submit_width / POINT_BYTES
     }
 
     /// One authority's key for `range`; a key of fixed length is made anew only for the first.
@@ -229,9 +240,9 @@ impl FunctionalBench {
     }
 
     fn report(&self, runs: &[RoleTimes], ops: Option<OpTimes>, steps: u64) -> SumReport {
-        let SumShape { ring, dim, parties, authorities, .. } = self.context.shape;
+        let SumShape { dim, parties, authorities, .. } = self.context.shape;
         let n = f64::from(parties);
-        let points = ddh::digits_of(ring) as f64;
+        let points = self.count_points() as f64;
         let giant_steps = steps as f64 / dim as f64;
         let bare_group = ops.as_ref().map(|ops| ops.party(points) * dim as f64);
         let costs = Vec::from_iter(runs.iter().map(|run| RoleCosts {
@@ -311,7 +322,7 @@ mod tests {
 
     #[test]
     fn values_stay_below_their_bound() {
-        let scheme = quorate_crypto::schemes::by_name("pad").unwrap();
+        let scheme = schemes::by_name("pad").unwrap();
         let bench = FunctionalBench::new(&args("pad", 5000, 11), scheme).unwrap();
         let mut values = Vec::new();
         bench.values(1, 0..5000, &mut values);

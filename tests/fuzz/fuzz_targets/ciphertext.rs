@@ -12,7 +12,8 @@ fuzz_target!(|data: &[u8]| {
         return;
     };
     let ring = if kind & 1 == 0 { Ring::Z32 } else { Ring::Z64 };
-    let shape = SumShape { ring, dim: 2, parties: 2, authorities: 1, bits: ring.bits() };
+    let bits = if kind & 2 == 0 { ring.bits() } else { 16 };
+    let shape = SumShape { ring, dim: 2, parties: 2, authorities: 1, bits };
     let cx = SumContext {
         label: Label([7; 32]),
         shape,
@@ -21,6 +22,7 @@ fuzz_target!(|data: &[u8]| {
     };
     let functional = |info: &SchemeInfo| info.family == Family::FunctionalEncryption && info.served;
     for scheme in schemes::all().iter().filter(|scheme| functional(scheme.info())) {
+        let scheme = schemes::fit_to_shape(*scheme, &shape);
         let mut opener = scheme.opener(&cx, 2).expect("a small shape");
         opener.begin(0..2);
         let mut rest = rest;

@@ -174,8 +174,8 @@ pub fn ranges(dim: u64, widest: usize) -> impl Iterator<Item = Range<u64>> {
 
 /// Returns how many ranges of a message are computed at once. Only points of a curve, as in `ddh-mcfe`, cost enough for that.
 fn count_lanes(context: &SumContext, len: EncodedLen) -> usize {
-    const TWO_POINTS: usize = 64;
-    if width(len) < TWO_POINTS {
+    const POINT_BYTES: usize = 32;
+    if width(len) < POINT_BYTES {
         return 1;
     }
     let cores = available_parallelism().map_or(1, NonZero::get);
