@@ -249,7 +249,9 @@ pub(super) fn training(
     let usual = usual
         .with_context(|| format!("--model {model} requires --payments; choose another model"))?;
     let workload = settings.suit_noise_and_scheme((usual.workload)(schema, &request), &request)?;
-    let workload = with_real_target(workload, SchemaDocument::read(file)?.real_target())?;
+    let document = SchemaDocument::read(file)?;
+    let mut workload = with_real_target(workload, document.real_target())?;
+    document.mark_skewed_numbers(&mut workload);
     let workload = settings.limit_rows(workload, request.parties, tell)?;
     let TrainingFlags { rounds, max_rows, .. } = settings.training;
     let chosen: Vec<_> =

@@ -1,8 +1,12 @@
 //! Models of counts: what a party counts, and the class they give to a row.
 
+use std::collections::BTreeMap;
+
 use quorate_protocols::model::{ModelState, Progress, Tree};
 use quorate_protocols::payload::OpenedSum;
-use quorate_protocols::workload::{BayesSpec, ColumnPart, TableSpec, TreeSpec};
+use quorate_protocols::workload::{
+    BayesSpec, ColumnPart, ColumnRole, SkewedBins, TableSpec, TreeSpec,
+};
 use serde_json::{Value, json};
 
 use super::LearnError;
@@ -129,8 +133,7 @@ impl RowValues {
     /// # Errors
     /// [`LearnError::State`] when the rows are of another schema.
     pub fn new(spec: &TableSpec, data: &Dataset) -> Result<Self, LearnError> {
-        let is_number = |part: ColumnPart<'_>| matches!(part, ColumnPart::Number { .. });
-        let parts: Vec<bool> = spec.schema.parts().map(is_number).collect();
+        let parts = list_bins(spec);
         let columns = parts.len();
         let numeric = usize::try_from(spec.schema.numeric_columns()).unwrap_or(usize::MAX);
         let expected = (numeric * data.rows, (columns - numeric) * data.rows, data.rows);
@@ -140,11 +143,10 @@ impl RowValues {
         let (mut numbers, mut levels) = (data.numeric.iter(), data.levels.iter());
         let mut values = Vec::with_capacity(columns * data.rows);
         for _ in 0..data.rows {
-            for is_number in &parts {
-                let value = if *is_number {
-                    numbers.next().map(|u| bin(*u, spec.bins))
-                } else {
-                    levels.next().copied()
+            for bins in &parts {
+                let value = match bins {
+                    Some(bins) => numbers.next().map(|u| bins.find(*u)),
+                    None => levels.next().copied(),
                 };
                 values.push(value.ok_or(LearnError::State)?);
             }
@@ -156,6 +158,57 @@ impl RowValues {
     pub fn rows(&self) -> impl Iterator<Item = &[u32]> {
         self.values.chunks_exact(self.columns)
     }
+}
+
+/// The bins of one number, which is scaled to the range from -1 to 1.
+enum NumberBins {
+    Equal(u32),
+    /// The least number of each bin but the first.
+    Edges(Vec<f64>),
+}
+
+impl NumberBins {
+    /// Returns `count` bins for a range whose upper end is `half`.
+    fn skew(count: u32, bins: SkewedBins, half: f64) -> Self {
+        let knee = bins.knee / half;
+        let high = libm::asinh(1.0 / knee);
+        let low = if bins.signed { -high } else { 0.0 };
+        let find_edge = |bin| {
+            let share = f64::from(bin) / f64::from(count);
+            knee * libm::sinh(low + share * (high - low))
+        };
+        Self::Edges((1..count).map(find_edge).collect())
+    }
+
+    /// Returns the bin of `u`. A missing number counts as the centre of the range.
+    fn find(&self, u: f64) -> u32 {
+        match self {
+            Self::Equal(count) => bin(u, *count),
+            Self::Edges(edges) => {
+                let u = if u.is_nan() { 0.0 } else { u };
+                edges.iter().map(|edge| u32::from(u >= *edge)).sum()
+            }
+        }
+    }
+}
+
+/// Returns the bins of each part of a table's columns, or `None` for a category.
+fn list_bins(spec: &TableSpec) -> Vec<Option<NumberBins>> {
+    let skewed = BTreeMap::from_iter(spec.schema.roles().filter_map(|(name, role)| match role {
+        ColumnRole::Skewed(bins) => Some((name, *bins)),
+        _ => None,
+    }));
+    let mut parts = Vec::new();
+    for column in &spec.schema.columns {
+        parts.extend(column.kind.parts().map(|part| {
+            let ColumnPart::Number { scale_log2, .. } = part else { return None };
+            Some(match skewed.get(column.name.as_str()) {
+                Some(bins) => NumberBins::skew(spec.bins, *bins, 2f64.powi(scale_log2.into())),
+                None => NumberBins::Equal(spec.bins),
+            })
+        }));
+    }
+    parts
 }
 
 /// The bin of u in [-1, 1]; of a missing number that of the centre.
@@ -186,18 +239,16 @@ struct Lookups(Vec<(Vec<f64>, usize)>);
 
 impl Lookups {
     fn new(spec: &TableSpec) -> Self {
-        let of_part = |part: ColumnPart<'_>| match part {
-            ColumnPart::Number { offset, scale_log2 } => {
-                let half = 2f64.powi(scale_log2.into());
-                let of = |x: f64| bin(((x - offset) / half).clamp(-1.0, 1.0), spec.bins);
+        let of_part = |(part, bins): (ColumnPart<'_>, Option<NumberBins>)| match (&part, bins) {
+            (ColumnPart::Number { offset, scale_log2 }, Some(bins)) => {
+                let half = 2f64.powi((*scale_log2).into());
+                let of = |x: f64| bins.find(((x - offset) / half).clamp(-1.0, 1.0));
                 let edges = (1..spec.bins).map(|value| edge_where(|x| of(x) >= value));
-                (edges.collect(), bin(f64::NAN, spec.bins) as usize)
+                (edges.collect(), bins.find(f64::NAN) as usize)
             }
-            ColumnPart::Levels(levels) => {
-                ((1..=levels.len()).map(|level| level as f64).collect(), 0)
-            }
+            _ => ((1..part.features()).map(|level| level as f64).collect(), 0),
         };
-        Self(spec.schema.parts().map(of_part).collect())
+        Self(spec.schema.parts().zip(list_bins(spec)).map(of_part).collect())
     }
 
     /// Returns the tree that has one of these for each value of a part.

@@ -16,7 +16,7 @@ const ID3: JobPreset = JobPreset {
     name: "id3",
     about: "One decision tree from counts (--train)",
     workload: |schema, request| {
-        let columns = u32::try_from(schema.columns.len()).unwrap_or(u32::MAX);
+        let columns = u32::try_from(schema.inputs().count()).unwrap_or(u32::MAX);
         let (depth, table) =
             (request.rounds.unwrap_or(columns.min(3)), count_rows(schema, request));
         Workload::Tree(TreeSpec { table, depth, max_frontier: 64, min_rows: 200, ignored: 0 })

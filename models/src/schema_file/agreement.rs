@@ -61,6 +61,13 @@ impl CommonColumn<'_> {
         self.own.iter().any(|own| own.party == party)
     }
 
+    /// Returns the median of the parties' typical sizes, if at least half of the parties state one.
+    fn find_typical_size(&self) -> Option<f64> {
+        let mut sizes = Vec::from_iter(self.own.iter().filter_map(|party| party.traits.typical));
+        sizes.sort_by(f64::total_cmp);
+        sizes.get(sizes.len() / 2).copied().filter(|_| 2 * sizes.len() >= self.own.len())
+    }
+
     /// Returns whether inference derived this column from timestamps.
     fn is_derived(&self) -> bool {
         TimePart::split(self.name)
@@ -248,10 +255,9 @@ impl SchemaJoin<'_> {
             let Some(column) = self.complete(column, &mut lone, &mut renamed) else { continue };
             let Some(kind) = self.kind(&column) else { continue };
             let starts_at_0 = column.own.iter().all(|own| own.traits.starts_at_0);
-            traits.insert(
-                column.name.to_owned(),
-                ColumnTraits { starts_at_0, ..ColumnTraits::default() },
-            );
+            let typical = column.find_typical_size();
+            traits
+                .insert(column.name.to_owned(), ColumnTraits { starts_at_0, typical, clock: None });
             joined.push(Column { name: column.name.to_owned(), kind });
         }
         for column in others.into_iter().filter(|column| !renamed.contains(column.name)) {

@@ -14,6 +14,7 @@ pub(crate) mod reading;
 mod released;
 mod renames;
 mod scales;
+mod skew;
 mod target;
 mod weight;
 

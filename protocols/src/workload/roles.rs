@@ -1,4 +1,5 @@
-//! Implements the settings of boosted trees that name a column: row weights, monotone constraints, and validation by date.
+//! Implements the settings that name a column: row weights, monotone constraints and validation by date for boosted trees, and
+//! the bins of a skewed number for models of counts.
 //!
 //! Each setting is an entry of the job's schema with the kind [`ColumnKind::Role`], and a further setting is a further
 //! [`ColumnRole`]. So the manifest covers them, jobs without them keep their bytes, and they follow the schema into model files,
@@ -16,7 +17,8 @@ use utoipa::ToSchema;
 
 use super::{Column, ColumnKind, ColumnPart, Schema, Workload, WorkloadError, real};
 
-/// What a column does in a training of boosted trees, apart from being an input.
+/// What a column does in a training, apart from being an input. Only `skewed` belongs to ID3 and naive Bayes, and all others
+/// to boosted trees.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 #[non_exhaustive]
@@ -29,6 +31,32 @@ pub enum ColumnRole {
     Increasing,
     /// The score never rises if only the input of this name rises.
     Decreasing,
+    /// The bins of the input of this name widen with the distance from 0.
+    Skewed(SkewedBins),
+}
+
+/// Bins of equal width in asinh(x / `knee`). They are about equal up to the knee, and then grow by equal factors.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub struct SkewedBins {
+    /// Magnitude from which the bins grow, in the column's unit. Limits: 2^-40 to 1 times half the column's range.
+    pub knee: f64,
+    /// Whether half of the bins are for negative numbers. Otherwise these count as 0. Default: `false`.
+    #[serde(default)]
+    pub signed: bool,
+}
+
+impl SkewedBins {
+    /// The least knee, as a share of half the range.
+    pub const LEAST_KNEE: f64 = 1.0 / (1u64 << 40) as f64;
+
+    /// Returns these bins.
+    #[must_use]
+    pub const fn new(knee: f64, signed: bool) -> Self {
+        Self { knee, signed }
+    }
 }
 
 /// The largest weights. Sums and noise are sized by them, so tight bounds give better results.
@@ -69,6 +97,7 @@ impl fmt::Display for ColumnRole {
             Self::ValidationDate => f.write_str("the newest rows by it are the validation rows"),
             Self::Increasing => f.write_str("the score never falls as it rises"),
             Self::Decreasing => f.write_str("the score never rises as it rises"),
+            Self::Skewed(bins) => write!(f, "its bins widen from {} on", bins.knee),
         }
     }
 }
@@ -153,6 +182,7 @@ impl Schema {
                 ColumnRole::Weight(_) => ("weight", ""),
                 ColumnRole::ValidationDate => ("date", ""),
                 ColumnRole::Increasing | ColumnRole::Decreasing => ("monotone", name),
+                ColumnRole::Skewed(_) => ("bins", name),
             };
             if !earlier.insert(key) {
                 return fault("repeats or contradicts an earlier role; remove one of them");
@@ -169,6 +199,18 @@ impl Schema {
                     real("max_positive of the weight", max_positive.unwrap_or(*max), 1.0, *max)?;
                 }
                 ColumnRole::ValidationDate => {}
+                ColumnRole::Skewed(bins) => match input.and_then(|input| input.kind.parts().next())
+                {
+                    Some(ColumnPart::Number { offset: 0.0, scale_log2 }) => {
+                        let half = libm::ldexp(1.0, scale_log2.into());
+                        real("knee", bins.knee, half * SkewedBins::LEAST_KNEE, half)?;
+                    }
+                    _ => {
+                        return fault(
+                            "cannot be skewed; name a numeric column whose range is centred on 0",
+                        );
+                    }
+                },
                 _ if !input.is_some_and(Column::is_number) => {
                     return fault("cannot be monotone; name a numeric column of the schema");
                 }
@@ -207,14 +249,30 @@ impl Workload {
     /// Rejects a role that this workload would ignore.
     pub(super) fn check_use_of_roles(&self) -> Result<(), WorkloadError> {
         let columns: Vec<&Column> = match self.whole() {
-            Self::Boost(_) | Self::Evaluate(_) | Self::Compare(_) => return Ok(()),
+            Self::Evaluate(_) | Self::Compare(_) => return Ok(()),
             Self::Audit(_) | Self::FullAudit(_) => return Ok(()),
-            Self::Tune(spec) if spec.boost.is_some() => return Ok(()),
             Self::Vertical(spec) => spec.blocks.iter().flat_map(|block| &block.columns).collect(),
             _ => self.schema().iter().flat_map(|schema| &schema.columns).collect(),
         };
-        let why = "has a role, such as the weight, that only [boost] supports; train boosted trees, or remove the role";
-        let found = columns.into_iter().find(|column| column.role().is_some());
-        found.map_or(Ok(()), |column| Err(WorkloadError::Role(column.name.clone(), why)))
+        let counts = matches!(self.whole(), Self::Tree(_) | Self::Bayes(_));
+        let boosts = match self.whole() {
+            Self::Boost(_) => true,
+            Self::Tune(spec) => spec.boost.is_some(),
+            _ => false,
+        };
+        for column in columns {
+            let why = match column.role() {
+                Some(ColumnRole::Skewed(_)) if !counts => {
+                    "has the role skewed, which only [tree] and [bayes] support; remove the role"
+                }
+                None | Some(ColumnRole::Skewed(_)) => continue,
+                Some(_) if boosts => continue,
+                Some(_) => {
+                    "has a role, such as the weight, that only [boost] supports; train boosted trees, or remove the role"
+                }
+            };
+            return Err(WorkloadError::Role(column.name.clone(), why));
+        }
+        Ok(())
     }
 }

@@ -119,7 +119,7 @@ pub enum ColumnKind {
         /// Known months, written as `"2026-05"`. Limits: 1 to 4,096.
         levels: Vec<String>,
     },
-    /// No input, but a setting of boosted trees that names this column.
+    /// No input, but a setting of the training that names this column.
     Role(ColumnRole),
 }
 

@@ -1,7 +1,7 @@
 //! The tables of models of counts, decision trees and naive Bayes.
 //!
-//! They see a table's columns as categories: a numeric column is cut into equal bins of its declared
-//! range, so nothing about the data is needed to number the cells.
+//! They see a table's columns as categories: a numeric column is cut into bins of its declared
+//! range, which are equal unless the column has the role `skewed`. So nothing about the data is needed to number the cells.
 
 use serde::{Deserialize, Serialize};
 

@@ -103,7 +103,7 @@ impl TreeSpec {
     /// The settings that were found to suit ten thousand rows at an epsilon of 0.5.
     #[must_use]
     pub fn default_for(schema: Schema) -> Self {
-        let depth = u32::try_from(schema.columns.len()).unwrap_or(u32::MAX).min(3);
+        let depth = u32::try_from(schema.inputs().count()).unwrap_or(u32::MAX).min(3);
         let table = TableSpec { schema, bins: 8, max_rows: 10_000 };
         Self { table, depth, max_frontier: 64, min_rows: 200, ignored: 0 }
     }
@@ -133,7 +133,7 @@ impl TreeSpec {
 
     pub(super) fn check(&self) -> Result<(), WorkloadError> {
         self.table.check()?;
-        let columns = self.table.schema.columns.len() as u64;
+        let columns = self.table.schema.inputs().count() as u64;
         within("depth", u64::from(self.depth), 1, columns.min(u64::from(MAX_DEPTH)))?;
         within("max_frontier", u64::from(self.max_frontier), 1, u64::from(MAX_FRONTIER))?;
         within("cells", self.cells(self.depth - 1), 1, MAX_DIM)
