@@ -45,7 +45,7 @@ help:
 	@echo "make test-rest   the second tier: more services and commands, released stores, deployments, Python"
 	@echo "make test-all    both tiers, the lints, the dearest tests, long sweeps, Spark, PyTorch and tfhe"
 	@echo "make lint    layers, licences, format and lints"
-	@echo "make papers  the experiments of the four papers, as a table and charts (MNIST=FOLDER uses the full digits)"
+	@echo "make papers  the experiments of the four papers, as tables and charts (MNIST=FOLDER uses the full digits)"
 	@echo "make docs    the manual as a site with search; prints its first page"
 	@echo "make python  the wheel of the package quorate-client"
 	@echo "make release programs, wheel, Debian package, image and bill of materials, reproducibly, with checksums"
@@ -146,16 +146,19 @@ bench-peers:
 	@$(TOOLS)/peers/bin/pip install --quiet --disable-pip-version-check -r benches/peers/requirements.txt
 	$(TOOLS)/peers/bin/python benches/peers/run.py $(RELEASE)/quorate $(PEERS_ARGS)
 
-# One build with the program gives the package Paillier, which the distributed wheel lacks. MNIST is the folder of that data set.
+# One build with the program gives the package Paillier, which the distributed wheel lacks. The bench turns on features of
+# tests, so the build has a folder of its own. MNIST is the folder of that data set.
 papers: INSTALL := $(TOOLS)/papers/bin/python -m pip install --quiet --disable-pip-version-check --root-user-action=ignore
+papers: BUILD := $(CARGO) build --release --locked --target-dir target/papers -p quorate-python -p quorate-server \
+	-p quorate-benches --lib --bin quorate --bench vertical_compare
 papers:
 	@scripts/setup.sh venv
 	@scripts/torch.sh $(TOOLS)/papers
-	$(CARGO) build --release --locked -p quorate-python -p quorate-server
-	@$(TIERS) build --bench=vertical_compare
+	$(BUILD)
 	@$(INSTALL) -r benches/papers/requirements.txt
-	@$(INSTALL) --force-reinstall --no-deps --config-settings built=$(abspath $(RELEASE)) .
+	@$(INSTALL) --force-reinstall --no-deps --config-settings built=$(abspath target/papers/release) .
 	@OMP_NUM_THREADS=1 PYTHONPATH=benches:benches/peers $(TOOLS)/papers/bin/python -m papers \
+		"$$($(BUILD) --quiet --message-format=json | sed -n 's/.*"executable":"\([^"]*vertical_compare[^"]*\)".*/\1/p')" \
 		$(if $(MNIST),--mnist "$(MNIST)") $(PAPERS_ARGS)
 
 # DATA is the folder of Banking77.

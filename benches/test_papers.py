@@ -8,16 +8,30 @@ import sys
 import numpy as np
 import pytest
 from papers.digits import load_digits
+from papers.harness import ROOT
+from papers.hybrid_alpha import check_holders
 from papers.report import format_change, shorten
 
 
+def build_baselines():
+    line = [ROOT / "scripts/tiers.py", "build", "--bench=vertical_compare", "--message-format=json"]
+    built = subprocess.run(line, stdout=subprocess.PIPE, check=True).stdout.splitlines()
+    (program,) = (
+        message["executable"]
+        for message in map(json.loads, built)
+        if message.get("target", {}).get("name") == "vertical_compare"
+    )
+    return program
+
+
 def test_every_experiment_runs_through_real_roles(tmp_path):
-    line = [sys.executable, "-m", "papers", "--short", "--json", "--out", tmp_path]
+    line = [sys.executable, "-m", "papers", build_baselines(), "--short", "--json"]
+    line += ["--out", tmp_path]
     results = json.loads(subprocess.run(line, stdout=subprocess.PIPE, check=True).stdout)
     cnn, truex, fedv, payments = results["papers"]
-    pad, ddh, packed, unpacked = (row["cost"]["traffic"] for row in cnn["rows"][:4])
-    assert pad < ddh < unpacked and pad < packed < unpacked
-    assert [row["is_scaled"] for row in cnn["rows"]] == [False, True, True, True, False]
+    pad, ddh, packed, unpacked, only_sums = (row["cost"]["traffic"] for row in cnn["rows"][:5])
+    assert pad < ddh < unpacked and pad < packed < unpacked and only_sums < packed
+    assert [row["is_scaled"] for row in cnn["rows"]] == [False, True, True, True, True, False]
     assert [model["real_run"]["difference"] for model in truex["figures"].values()] == [None] * 3
     ours, _, published, paillier = (row["cost"]["traffic"] for row in fedv["rows"])
     assert ours < published < paillier
@@ -26,8 +40,15 @@ def test_every_experiment_runs_through_real_roles(tmp_path):
         "by accounts (default)",
         "the paper's forest",
     ]
-    assert (tmp_path / "papers.md").read_text().count("\n|") == 1 + 4 + 5 + 3 + 4 + 2
+    assert (tmp_path / "papers.md").read_text().count("\n|") == 4 * 2 + 6 + 3 + 4 + 2
     assert (tmp_path / "papers.html").read_text().count("<svg") == 2 + 6 + 2 + 3
+
+
+def test_a_baseline_with_further_holders_is_refused():
+    check_holders([0] * 5 + [1] * 5, 2)
+    for decrypted_rounds in ([0] * 5 + [1] * 8, [0] * 5):
+        with pytest.raises(RuntimeError, match="holders decrypted, not 5 in each round"):
+            check_holders(decrypted_rounds, 2)
 
 
 def test_no_saving_is_rounded_up():

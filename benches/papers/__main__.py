@@ -33,17 +33,19 @@ def describe_origin() -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="papers", description=__doc__)
+    parser.add_argument("baselines", type=Path, help="the built bench vertical_compare")
     parser.add_argument("--only", nargs="+", choices=EXPERIMENTS, default=list(EXPERIMENTS))
     parser.add_argument("--mnist", type=Path, help="folder with the four IDX files of MNIST")
     parser.add_argument("--short", action="store_true", help="tiny sizes, for tests")
     parser.add_argument("--out", type=Path, default=ROOT / "papers-out", help="output folder")
-    parser.add_argument("--json", action="store_true", help="print papers.json, not the table")
+    parser.add_argument("--json", action="store_true", help="print papers.json, not the tables")
     args = parser.parse_args()
     args.out.mkdir(parents=True, exist_ok=True)
     results = []
     for name in args.only:
         with tempfile.TemporaryDirectory() as folder:
-            setup = Setup(Path(binary.path()), Path(folder), args.short, args.mnist)
+            program = Path(binary.path())
+            setup = Setup(program, Path(folder), args.short, args.mnist, args.baselines)
             results.append(EXPERIMENTS[name](setup))
         # A later failure then loses no finished experiment.
         report.write(results, describe_origin(), args.out)

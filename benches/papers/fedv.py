@@ -1,7 +1,8 @@
 """Trains logistic regression over columns, as FedV does (Xu et al., arXiv 2103.03918).
 
-Our job runs whole, with its defaults. The bench `vertical_compare` measures one batch of the
-paper's scheme and of the Paillier baseline, and checks both against plain arithmetic.
+Our job runs whole, with its defaults, and again with twice the epochs. The difference is the cost
+of its batches. The bench `vertical_compare` measures one batch of the paper's scheme and of the
+Paillier baseline, and checks both against plain arithmetic.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ import numpy as np
 import pandas as pd
 from sklearn.metrics import roc_auc_score
 
-from .harness import DATA, ROOT, Cost, Setup, show_progress
+from .harness import DATA, Cost, Setup, show_progress
 from .report import BarChart, Result, Row, compare
 
 TARGET = "default"
@@ -25,15 +26,16 @@ BLOCKS = {
     "bureau": ["pay_0", *(f"pay_{month}" for month in range(2, 7))],
     "network": [f"{kind}_amt{month}" for kind in ("bill", "pay") for month in range(1, 7)],
 }
-#: The settings of a job from flags, which the baselines repeat.
+#: The settings of a job from flags, which the baselines repeat. Its batches grow with the rows.
 EPOCHS = 5
-BATCH = 256
-LEARNING_RATE = 0.05
+BATCH = 1920
+SHORT_BATCH = 256
+LEARNING_RATE_PER_ROW = 0.05 / 256
 MOMENTUM = 0.5
 L2 = 1e-3
 
 
-def train_securely(setup: Setup, table: pd.DataFrame) -> tuple[Cost, pd.DataFrame]:
+def train_securely(setup: Setup, table: pd.DataFrame, epochs: int) -> tuple[Cost, pd.DataFrame]:
     """Returns the cost of a job from the alignment on, and its scores of the rows of fold 0."""
     hidden = table.assign(**{TARGET: table[TARGET].astype("Int64").mask(table["fold"] == 0)})
     files = {party: setup.folder / f"{party}.csv" for party in BLOCKS}
@@ -45,12 +47,12 @@ def train_securely(setup: Setup, table: pd.DataFrame) -> tuple[Cost, pd.DataFram
     schemas = [str(file.with_suffix(".toml")) for file in files.values()]
     scores = setup.folder / "scores.csv"
     with setup.deploy() as deployment:
-        job = ["--vertical", *schemas, "--model", "logistic"]
+        job = ["--vertical", *schemas, "--model", "logistic", "--rounds", str(epochs)]
         cost = deployment.run_job(job, files, ["--scores", str(scores)])
     return cost, pd.read_csv(scores)
 
 
-def train_in_clear(table: pd.DataFrame) -> float:
+def train_in_clear(table: pd.DataFrame, batch: int) -> float:
     """Returns the AUC of the baselines' steps: the Taylor loss of Hardy et al., without noise."""
     columns = [name for block in BLOCKS.values() for name in block if name != TARGET]
     features = pd.get_dummies(table[columns], columns=CATEGORIES, dtype=float)
@@ -60,63 +62,50 @@ def train_in_clear(table: pd.DataFrame) -> float:
     random = np.random.default_rng(0)
     for _ in range(EPOCHS):
         order = random.permutation(np.flatnonzero(~is_test))
-        for rows in order[: len(order) // BATCH * BATCH].reshape(-1, BATCH):
+        for rows in order[: len(order) // batch * batch].reshape(-1, batch):
             residuals = features[rows] @ weights / 4 + 0.5 - labels[rows]
-            step = MOMENTUM * step + residuals @ features[rows] / BATCH + L2 * weights
-            weights = weights - LEARNING_RATE * step
+            step = MOMENTUM * step + residuals @ features[rows] / batch + L2 * weights
+            weights = weights - LEARNING_RATE_PER_ROW * batch * step
     return float(roc_auc_score(labels[is_test], features[is_test] @ weights))
 
 
-def measure_baselines(is_short: bool) -> Any:
-    """Returns the report of `vertical_compare`, whose build optimises only the cryptography."""
-    build = [
-        f"{ROOT}/scripts/tiers.py",
-        "build",
-        "--bench=vertical_compare",
-        "--message-format=json",
-    ]
-    built = subprocess.run(build, stdout=subprocess.PIPE, check=True).stdout.splitlines()
-    (program,) = (
-        message["executable"]
-        for message in map(json.loads, built)
-        if message.get("target", {}).get("name") == "vertical_compare"
-    )
-    line = [program, "--test" if is_short else "--bench", "--json"]
+def measure_baselines(setup: Setup) -> Any:
+    """Returns the report of `vertical_compare`."""
+    flags = ["--test"] if setup.is_short else ["--batch", str(BATCH)]
+    line = [str(setup.baselines), *flags, "--json"]
     return json.loads(subprocess.run(line, stdout=subprocess.PIPE, check=True).stdout)
 
 
 def run(setup: Setup) -> Result:
     table = pd.read_csv(DATA / "credit_default.csv.gz", nrows=1500 if setup.is_short else None)
     show_progress("FedV: our job")
-    cost, scores = train_securely(setup, table)
+    cost, scores = train_securely(setup, table, EPOCHS)
+    longer_cost, _ = train_securely(setup, table, 2 * EPOCHS)
     labels = table.set_index("id")[TARGET][scores["id"]]
     linear, stacked = (roc_auc_score(labels, scores[name]) for name in ("linear", "1"))
     show_progress("FedV: the baselines")
-    report = measure_baselines(setup.is_short)
+    report = measure_baselines(setup)
     trained = int((table["fold"] != 0).sum())
-    batches = trained // BATCH * EPOCHS
-    factor = batches * BATCH / report["rows_per_batch"]
+    batch = SHORT_BATCH if setup.is_short else BATCH
+    batches = trained // batch * EPOCHS
+    factor = batches * batch / report["rows_per_batch"]
     costs = {
         scheme["name"]: Cost(scheme["ms_per_batch"] / 1000, scheme["bytes_per_batch"]) * factor
         for scheme in report["schemes"]
     }
     published, paillier = costs["fedv-published"], costs["hardy-paillier"]
     # The aggregator receives the columns, and forwards them.
-    batches_only = costs["served-static"] + Cost(0, 2 * report["static_bytes_once"])
-    clear = train_in_clear(table)
+    columns = Cost(0, 2 * report["static_bytes_once"] * len(table) / report["rows"])
+    training = longer_cost - cost + columns
+    clear = train_in_clear(table, batch)
     rows = [
         Row(
-            "our default, the whole job",
-            cost,
-            change=compare(cost, paillier),
+            "our training",
+            training,
+            change=compare(training, paillier),
             quality=f"AUC {linear:.3f}; {stacked:.3f} with the stacked model",
         ),
-        Row(
-            "its batches alone",
-            batches_only,
-            is_scaled=True,
-            change=compare(batches_only, paillier),
-        ),
+        Row("our alignment and scoring", cost - training),
         Row(
             "the paper's scheme",
             published,
@@ -133,8 +122,8 @@ def run(setup: Setup) -> Result:
     ]
     setting = (
         f"Three parties train logistic regression on {trained:,} rows of credit_default, in {batches} batches. Our "
-        "whole job has label epsilon 4, and includes the alignment, HTTP, the stores and the scoring. The other "
-        "rows scale one batch, from a development build in which only the cryptography is optimised."
+        "training has label epsilon 4, and includes the columns, HTTP and the stores. The baselines scale one batch "
+        "of the same size, and have neither alignment nor scoring."
     )
     figures = {
         "auc": linear,

@@ -72,6 +72,8 @@ class Setup:
     folder: Path
     is_short: bool
     mnist: Path | None
+    #: The built bench `vertical_compare`.
+    baselines: Path
 
     def call(self, *arguments: object) -> str:
         """Runs a command of Quorate in the scratch folder, and returns its output."""

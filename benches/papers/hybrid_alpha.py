@@ -8,9 +8,11 @@ from __future__ import annotations
 import json
 import math
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from statistics import fmean
+from typing import Any
 
 import torch
 from sklearn.metrics import f1_score
@@ -21,7 +23,7 @@ from quorate_client.torch import sum_gradients
 
 from .digits import Digits, load_digits
 from .harness import Cost, Deployment, Setup, show_progress
-from .report import BarChart, Result, Row, compare
+from .report import BarChart, Result, Row, compare, format_change
 
 PARTIES = 10
 QUORUM = 8
@@ -33,6 +35,11 @@ CLIP = 4096
 CIPHERTEXT_BYTES = 768
 WORD_BYTES = 4
 SEEDS = 3
+#: Parties that must decrypt a sum under Paillier, beside the authority.
+HOLDERS = 5
+#: The aggregator asks further holders after the grace, and that would make the baseline dearer.
+PAILLIER_GRACE_SECONDS = 300
+GRACE_SECONDS = 30
 
 
 @dataclass(frozen=True)
@@ -134,7 +141,7 @@ def check_noise(training: Training, summed: list[torch.Tensor], members: list[in
         raise RuntimeError(f"a sum differs from the plain one by {found}, expected {expected}")
 
 
-def create_job(deployment: Deployment, training: Training, scheme: str) -> str:
+def create_job(deployment: Deployment, training: Training, scheme: str, grace: int) -> str:
     privacy = {"data_set": "digits", "epsilon": EPSILON, "delta": DELTA, "clip": CLIP}
     spec = quorate.Sum(
         dim=training.count_weights(),
@@ -145,19 +152,37 @@ def create_job(deployment: Deployment, training: Training, scheme: str) -> str:
         privacy=privacy,
         modulus_bits=8 * WORD_BYTES,
         round_timeout_seconds=3600,
-        straggler_grace_seconds=30,
+        straggler_grace_seconds=grace,
         settings={"format": 2, "scheme": scheme, "colluders": COLLUDERS, "key_seconds": 3600},
     )
     return quorate.Aggregator(deployment.services.urls["aggregator"]).create(spec)
+
+
+def check_holders(decrypted_rounds: list[int], rounds: int) -> None:
+    """Fails unless exactly `HOLDERS` parties have decrypted in each round."""
+    counts = Counter(decrypted_rounds)
+    if counts != dict.fromkeys(range(rounds), HOLDERS):
+        raise RuntimeError(
+            f"{list(counts.values())} holders decrypted, not {HOLDERS} in each round; "
+            "free the processor, or raise PAILLIER_GRACE_SECONDS"
+        )
 
 
 def train_securely(setup: Setup, training: Training, scheme: str, rounds: int) -> SecureRun:
     """Runs the first `rounds` through real roles, and charges each further one like the last."""
     models = [training.make_model() for _ in range(PARTIES)]
     first_sum: list[torch.Tensor] = []
+    decrypted_rounds: list[int] = []
+
+    def note_decryption(event: dict[str, Any]) -> None:
+        if event["event"] == "shared":
+            decrypted_rounds.append(event["round"])
+
+    is_slow = scheme == "paillier" and not setup.is_short
+    grace = PAILLIER_GRACE_SECONDS if is_slow else GRACE_SECONDS
     with setup.deploy() as deployment:
         services = deployment.services
-        job_id = create_job(deployment, training, scheme)
+        job_id = create_job(deployment, training, scheme, grace)
         costs = [deployment.read_cost()]
 
         def end_round() -> None:
@@ -173,6 +198,7 @@ def train_securely(setup: Setup, training: Training, scheme: str, rounds: int) -
                 name=f"party-{index}",
                 aggregator=services.routes["aggregator"],
                 authorities=[services.routes["authority"]],
+                on_event=note_decryption,
             )
             for index in range(PARTIES)
         ]
@@ -201,6 +227,8 @@ def train_securely(setup: Setup, training: Training, scheme: str, rounds: int) -
         first = services.read(f"/v1/jobs/{job_id}/report")[0]
     members = [int(name.removeprefix("party-")) for name in first["members"]]
     check_noise(training, first_sum, members)
+    if scheme == "paillier":
+        check_holders(decrypted_rounds, rounds)
     round_cost = costs[-1] - costs[-2]
     cost = costs[-1] - costs[0] + round_cost * (training.rounds - rounds)
     return SecureRun(cost, round_cost, models[0], first["bytes_up"] / len(members))
@@ -215,6 +243,19 @@ def unpack(training: Training, packed: SecureRun, pad: SecureRun) -> tuple[Cost,
     slots = round(CIPHERTEXT_BYTES * training.count_weights() / packed.upload_bytes)
     unchanged = Cost(pad.round_cost.seconds, QUORUM * WORD_BYTES * training.count_weights())
     return packed.cost + (packed.round_cost - unchanged) * ((slots - 1) * training.rounds), slots
+
+
+def send_only_sums(training: Training, packed: SecureRun) -> Cost:
+    """Returns the cost if holders got only the sum and there were no authority, as in Truex et al.
+
+    Our holders download every ciphertext and add them up, so that they decrypt nothing else.
+    """
+    spared = 0
+    for members in [PARTIES] + [QUORUM] * (training.rounds - 1):
+        at_holders = HOLDERS * (members - 1)
+        at_authority = members + 1
+        spared += at_holders + at_authority
+    return packed.cost - Cost(0, spared * packed.upload_bytes)
 
 
 def plan_training(setup: Setup) -> Training:
@@ -245,20 +286,20 @@ def run(setup: Setup) -> Result:
     unpacked, slots = unpack(training, runs["paillier"], runs["pad"])
     f1 = training.score(runs["pad"].model)
 
+    only_sums = send_only_sums(training, runs["paillier"])
+
     def describe(cost: Cost) -> str:
         return (
-            f"{compare(cost, unpacked)} against one value; {compare(cost, packed)} against packed"
+            f"{compare(cost, packed)} against packed; {compare(cost, unpacked)} against one value; "
+            f"{format_change(cost.traffic, only_sums.traffic)} traffic against only the sum"
         )
 
     rows = [
         Row("`pad` (default)", pad, change=describe(pad), quality=f"F1 {f1:.3f}"),
         Row("`ddh-mcfe`", ddh, is_scaled=True, change=describe(ddh)),
         Row(f"Paillier, {slots} values packed", packed, is_scaled=True),
-        Row(
-            "Paillier, one value each",
-            unpacked,
-            is_scaled=True,
-        ),
+        Row("Paillier, one value each", unpacked, is_scaled=True),
+        Row("packed, if holders got only the sum", only_sums, is_scaled=True, has_time=False),
         Row(
             "in the clear",
             quality=f"F1 {fmean(noisy):.3f} ({min(noisy):.3f} to {max(noisy):.3f}); {noiseless:.3f} without noise",
@@ -269,7 +310,7 @@ def run(setup: Setup) -> Result:
         f"{'MNIST' if setup.mnist else 'mnist7'} for {training.rounds} rounds at epsilon {EPSILON}. "
         f"Two of {PARTIES} parties drop out after the first round. The slower schemes run two rounds, "
         "and Paillier with one value in each ciphertext is computed from the packed run. "
-        "Paillier has 3,072 bits, and proves each decryption."
+        f"Paillier has 3,072 bits. {HOLDERS} parties and the authority decrypt, each with a proof."
     )
     figures = {"f1": f1, "f1_in_clear": noisy, "f1_without_noise": noiseless, "slots": slots}
     claim = "68 % less time and 92 % less traffic, at the same quality"

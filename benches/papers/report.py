@@ -1,4 +1,4 @@
-"""Writes the results as one table in Markdown, one page with charts, and JSON."""
+"""Writes the results as one table for each paper in Markdown, as a page with charts, and as JSON."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 
 from .harness import Cost
 
-COLUMNS = ["paper", "method", "CPU time", "traffic", "change in time and traffic", "quality"]
+COLUMNS = ["method", "CPU time", "traffic", "change in time and traffic", "quality"]
 SCALED = "† is scaled from a shorter run, or compared with such a figure."
 STYLE = """body { font: 15px/1.5 system-ui, sans-serif; max-width: 75em; margin: 2em auto; padding: 0 1em }
 table { border-collapse: collapse } th, td { border-bottom: 1px solid #ccc; padding: .3em .6em; text-align: left }
@@ -29,13 +29,15 @@ class Row:
     is_scaled: bool = False
     change: str = ""
     quality: str = ""
+    #: Whether the cost's time was measured, and not only its traffic.
+    has_time: bool = True
 
     def list_cells(self) -> list[str]:
         mark = "†" if self.is_scaled else ""
         costs = ["", ""]
         if self.cost:
-            megabytes = self.cost.traffic / 1e6
-            costs = [f"{shorten(self.cost.seconds)} s{mark}", f"{shorten(megabytes)} MB{mark}"]
+            time = f"{shorten(self.cost.seconds)} s{mark}" if self.has_time else ""
+            costs = [time, f"{shorten(self.cost.traffic / 1e6)} MB{mark}"]
         return [self.method, *costs, self.change, self.quality]
 
 
@@ -46,11 +48,16 @@ class BarChart:
 
     @staticmethod
     def of_costs(rows: list[Row]) -> Iterator[BarChart]:
-        costs = {
-            row.method.replace("`", "") + "†" * row.is_scaled: row.cost for row in rows if row.cost
-        }
-        yield BarChart("CPU seconds", {name: cost.seconds for name, cost in costs.items()})
-        yield BarChart("Traffic in MB", {name: cost.traffic / 1e6 for name, cost in costs.items()})
+        seconds = {}
+        megabytes = {}
+        for row in rows:
+            name = row.method.replace("`", "") + "†" * row.is_scaled
+            if row.cost:
+                megabytes[name] = row.cost.traffic / 1e6
+            if row.cost and row.has_time:
+                seconds[name] = row.cost.seconds
+        yield BarChart("CPU seconds", seconds)
+        yield BarChart("Traffic in MB", megabytes)
 
     def draw(self, axes: Axes) -> None:
         values = list(self.bars.values())
@@ -106,17 +113,14 @@ def compare(ours: Cost, theirs: Cost) -> str:
     return f"{format_change(ours.seconds, theirs.seconds)} and {format_change(ours.traffic, theirs.traffic)}†"
 
 
-def list_lines(results: list[Result]) -> Iterator[list[str]]:
+def render_tables(results: list[Result], origin: str) -> str:
+    parts = [f"{SCALED} {origin}\n"]
     for result in results:
-        yield [result.paper, "the paper's claim", "", "", result.claim, ""]
-        yield from (["", *row.list_cells()] for row in result.rows)
-
-
-def render_table(results: list[Result], origin: str) -> str:
-    lines = [COLUMNS, ["---"] * len(COLUMNS), *list_lines(results)]
-    table = "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
-    settings = "".join(f"- **{result.paper}.** {result.setting}\n" for result in results)
-    return f"{table}\n{SCALED} {origin}\n\n{settings}"
+        lines = [COLUMNS, ["---"] * len(COLUMNS), *(row.list_cells() for row in result.rows)]
+        table = "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
+        parts += [f"## {result.paper}\n", f"Its claim: {result.claim}.\n", table]
+        parts.append(f"{result.setting}\n")
+    return "\n".join(parts)
 
 
 def render_chart(chart: BarChart | LineChart) -> str:
@@ -134,20 +138,22 @@ def render_page(results: list[Result], origin: str) -> str:
 
     title = "The papers' results beside ours"
     parts = [f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{title}</title>']
-    parts += [f"<style>{STYLE}</style><h1>{title}</h1><table>", render_line(COLUMNS, "th")]
-    parts += [render_line(cells, "td") for cells in list_lines(results)]
-    parts += [
-        f"</table><p>{SCALED} {html.escape(origin)} docs/papers.md lists how our settings differ.</p>"
-    ]
+    parts.append(f"<style>{STYLE}</style><h1>{title}</h1>")
+    parts.append(
+        f"<p>{SCALED} {html.escape(origin)} docs/papers.md lists how our settings differ.</p>"
+    )
     for result in results:
-        parts += [f"<h2>{result.paper}</h2><p>{html.escape(result.setting)}</p>"]
+        parts.append(f"<h2>{result.paper}</h2><p>Its claim: {result.claim}.</p>")
+        parts += ["<table>", render_line(COLUMNS, "th")]
+        parts += [render_line(row.list_cells(), "td") for row in result.rows]
+        parts.append(f"</table><p>{html.escape(result.setting)}</p>")
         parts += map(render_chart, result.charts)
     return "\n".join(parts)
 
 
 def write(results: list[Result], origin: str, folder: Path) -> None:
     """Writes the three files. `origin` names the program and the machine."""
-    (folder / "papers.md").write_text(render_table(results, origin), encoding="utf-8")
+    (folder / "papers.md").write_text(render_tables(results, origin), encoding="utf-8")
     (folder / "papers.html").write_text(render_page(results, origin), encoding="utf-8")
     (folder / "papers.json").write_text(
         json.dumps({"origin": origin, "papers": list(map(asdict, results))}) + "\n"

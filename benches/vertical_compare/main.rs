@@ -2,8 +2,8 @@
 //! baseline under Paillier. Bytes on all links and CPU time of all roles, in one run, every result
 //! compared with plain arithmetic.
 //!
-//! `cargo bench -p quorate-benches --bench vertical_compare -- [--json] [--out FILE]`; without `--bench`,
-//! as tests run it, the batch is small and the break-even width is only computed.
+//! `cargo bench -p quorate-benches --bench vertical_compare -- [--json] [--out FILE] [--batch ROWS]`. Without
+//! `--bench`, as tests run it, the batch is small. Then, and with `--batch`, the break-even width is only computed.
 
 mod cost;
 mod hardy;
@@ -35,6 +35,8 @@ const AUTHORITIES: usize = 1;
 #[derive(Serialize)]
 struct CompareReport {
     data: &'static str,
+    /// Rows whose features are sent once.
+    rows: u32,
     rows_per_batch: u32,
     /// Features of the label holder, and of the passive parties together.
     features: [usize; 2],
@@ -280,11 +282,12 @@ fn distances(
     Ok(out)
 }
 
-fn compare(full: bool) -> Result<CompareReport> {
-    let batch = if full { 256 } else { 48 };
+fn compare(full: bool, chosen_batch: Option<u32>) -> Result<CompareReport> {
+    let batch = chosen_batch.unwrap_or(if full { 256 } else { 48 });
+    let full = full && chosen_batch.is_none();
     let mut joined = InMemoryJob::credit_default(batch)?;
     if !full {
-        joined.count = 4 * batch;
+        joined.count = joined.count.min(4 * batch);
     }
     let holder = joined.holder()?;
     let rng = &mut ChaCha20Rng::seed_from_u64(1);
@@ -323,6 +326,7 @@ fn compare(full: bool) -> Result<CompareReport> {
     let ours = &served.summary;
     Ok(CompareReport {
         data: "credit_default",
+        rows: joined.count,
         rows_per_batch: batch,
         features: widths,
         clock: "thread CPU time",
@@ -348,12 +352,14 @@ fn compare(full: bool) -> Result<CompareReport> {
 
 fn main() -> Result<()> {
     let (mut full, mut json, mut out) = (false, false, None);
+    let mut batch = None;
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--bench" => full = true,
             "--json" => json = true,
             "--out" => out = Some(arguments.next().context("--out needs a file")?),
+            "--batch" => batch = Some(arguments.next().context("--batch needs rows")?.parse()?),
             // A filter, as the other benches take it.
             name if !name.starts_with("--") => {
                 if !"vertical_compare".contains(name) {
@@ -361,10 +367,10 @@ fn main() -> Result<()> {
                 }
             }
             "--test" => full = false,
-            other => bail!("unknown option {other}: --json, --out FILE"),
+            other => bail!("unknown option {other}: --json, --out FILE, --batch ROWS"),
         }
     }
-    let report = compare(full)?;
+    let report = compare(full, batch)?;
     let text = serde_json::to_string(&report)?;
     if let Some(file) = out {
         std::fs::write(&file, text.clone() + "\n")
