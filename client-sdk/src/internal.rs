@@ -24,7 +24,9 @@ pub use quorate_models::internal::{
     infer_schema_file,
 };
 pub use quorate_models::internal::{InputCheck, KeyRule, MergedKeys, RowScores, identify};
-pub use quorate_models::internal::{Job, JobDraft, Services, to_request, to_sparse_request};
+pub use quorate_models::internal::{
+    Job, JobDraft, LAST_VERTICAL_EDITION, Services, to_request, to_sparse_request,
+};
 pub use quorate_models::internal::{JoinedModel, JoinedScore, hide_people};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{

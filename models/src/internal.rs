@@ -4,7 +4,7 @@
 pub use crate::invented_banks::{InventedTable, invent_tables};
 pub use crate::job::draft::JobDraft;
 pub use crate::job::payments::{PaymentsRequest, plan_payments, plan_scoring};
-pub use crate::job::resolve::Services;
+pub use crate::job::resolve::{LAST_VERTICAL_EDITION, Services};
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
 pub use crate::judge::adapt::{

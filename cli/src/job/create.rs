@@ -10,7 +10,9 @@ use quorate_client::api::{
     AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobOutcome, JobSpec, JobStatus,
     ListedAuthority, ServiceFeatures,
 };
-use quorate_client::internal::{Job, JobDraft, Remark, Services, to_request};
+use quorate_client::internal::{
+    Job, JobDraft, LAST_VERTICAL_EDITION, Remark, Services, to_request,
+};
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
@@ -333,7 +335,7 @@ async fn create_job(
         }),
     };
     if args.file.is_none() && draft.vertical.is_some() {
-        draft.vertical_edition = Some(2);
+        draft.vertical_edition = Some(LAST_VERTICAL_EDITION);
     }
     args.keys.apply(&mut draft);
     let epsilon = args.forest.find_default_epsilon(&args.settings);
@@ -410,7 +412,7 @@ async fn post(
     // Before the schema leaves this machine.
     job.check_values()?;
     let body = serde_json::to_vec(&to_request(job.clone()))?;
-    let names_alignment = job.is_second_vertical;
+    let names_alignment = job.vertical_edition > 1;
     preflight(client, job, limits_labels, tell).await?;
     let path = earlier.map_or_else(
         || "/v1/jobs".to_owned(),

@@ -12,7 +12,7 @@ use super::general_keys::{GeneralKeys, with_general_keys};
 use super::resolved::{Job, reject};
 use super::tables::{PrivacyTable, ThresholdTable};
 use super::trees_draft::TreesDraft;
-use crate::legacy::carried::{split_scheme, unpack_workload};
+use crate::legacy::carried::{CarriedByScheme, split_scheme, unpack_workload};
 use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
 
@@ -240,10 +240,10 @@ impl JobDraft {
             let keys: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
             return Err(reject(format!("a job must have exactly one of [{}]", keys.join("], ["))));
         };
-        let (proves_bound, is_second_vertical);
-        (self.scheme, proves_bound, is_second_vertical) = split_scheme(self.scheme);
+        let CarriedByScheme { scheme, proves_bound, vertical_edition } = split_scheme(self.scheme);
+        self.scheme = scheme;
         let general = with_general_keys!(self => GeneralKeys {});
-        Ok(Job { general, workload, proves_bound, is_second_vertical, way_to_seal: None })
+        Ok(Job { general, workload, proves_bound, vertical_edition, way_to_seal: None })
     }
 }
 

@@ -99,8 +99,9 @@ pub struct NewerKeys {
     pub validation_date: Option<String>,
     /// Edition of a vertical job. With 2, the parties align their rows only by oblivious transfer, identifiers
     /// follow the [current rule](data.md#matching-identifiers), and a linear model with one output ends in the label
-    /// holder's stacked model. Parties and services from before this key reject such a job. Default: 1 in a job
-    /// file, 2 with flags and with schemas in Python. Limits: 1 or 2; only with `[vertical]`.
+    /// holder's stacked model. With 3, the batches of a linear model also grow with the rows, and trees try every column
+    /// first. Earlier parties and services reject a later edition. Default: 1 in a job file, 3 with flags and with schemas in
+    /// Python. Limits: 1 to 3; only with `[vertical]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vertical_edition: Option<u8>,
     /// The workload, if [`JobSpec`] has no field for its table.
@@ -394,9 +395,9 @@ impl JobSpec {
     /// [`BadManifest`](quorate_protocols::rejection::Code::BadManifest) if the scheme is not `pad`.
     /// [`JobSpec::into_manifest`] checks the other requirements.
     pub fn with_proved_bound(self) -> Result<Self, Rejection> {
-        let (scheme, ..) = split_scheme(self.scheme);
+        let scheme = split_scheme(self.scheme).scheme;
         check_scheme_proves(&scheme)?;
-        Ok(Self { scheme: join_scheme(scheme, true, false), ..self })
+        Ok(Self { scheme: join_scheme(scheme, true, 1), ..self })
     }
 }
 

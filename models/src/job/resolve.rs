@@ -11,6 +11,9 @@ use super::sealing::SealingChoice;
 /// The validation rows of a job that needs some and names no fraction, in thousandths.
 const DEFAULT_VALIDATION_PERMILLE: u16 = 200;
 
+/// The edition of vertical jobs from flags.
+pub const LAST_VERTICAL_EDITION: u8 = 3;
+
 /// What the services that will run a job can do.
 #[derive(Clone, Copy, Debug)]
 pub struct Services {
@@ -64,13 +67,15 @@ impl JobDraft {
         if match_names == Some(true) {
             job.match_names()?;
         }
-        job.is_second_vertical |= vertical_edition == Some(2);
-        if vertical_edition.is_some_and(|edition| !(1..=2).contains(&edition)) {
-            return Err(reject("vertical_edition must be 1 or 2"));
+        if let Some(edition) = vertical_edition {
+            if !(1..=LAST_VERTICAL_EDITION).contains(&edition) {
+                return Err(reject("vertical_edition must be 1, 2 or 3"));
+            }
+            job.vertical_edition = job.vertical_edition.max(edition);
         }
         let is_vertical =
             matches!(job.workload, Workload::Vertical(_)) && job.general.scheme == "pad";
-        if job.is_second_vertical && !is_vertical {
+        if job.vertical_edition > 1 && !is_vertical {
             return Err(reject(
                 "vertical_edition requires [vertical] and the scheme pad; remove it",
             ));

@@ -29,8 +29,8 @@ pub struct Job {
     pub(crate) general: GeneralKeys,
     pub(crate) workload: Workload,
     pub(crate) proves_bound: bool,
-    /// Whether it has `vertical_edition = 2`.
-    pub is_second_vertical: bool,
+    /// Its `vertical_edition`, which is 1 for other jobs.
+    pub vertical_edition: u8,
     /// What the author must change to get sealed or private trees, if the job has exact ones.
     pub(crate) way_to_seal: Option<String>,
 }
@@ -85,7 +85,7 @@ impl Job {
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
         self.check_values()?;
-        let Self { general: keys, workload, proves_bound, is_second_vertical, .. } = self;
+        let Self { general: keys, workload, proves_bound, vertical_edition, .. } = self;
         let quorum = match keys.quorum {
             0 if workload.is_of_all() || keys.robust.is_some_and(|robust| robust.groups > 1) => {
                 keys.max_parties
@@ -143,10 +143,10 @@ impl Job {
             None => Privacy::None,
         };
         let mut manifest = Manifest {
-            version: if is_second_vertical {
-                Manifest::SECOND_VERTICAL_EDITION
-            } else {
-                MANIFEST_VERSION
+            version: match vertical_edition {
+                2 => Manifest::SECOND_VERTICAL_EDITION,
+                3 => Manifest::THIRD_VERTICAL_EDITION,
+                _ => MANIFEST_VERSION,
             },
             tenant,
             title: keys.title,
@@ -179,6 +179,10 @@ impl Job {
             manifest.quorum = least;
         }
         manifest.check_new()?;
+        for round in manifest.workload.distinct_rounds() {
+            let fitted = schemes::fit_to_shape(manifest.sum_scheme()?, &manifest.shape(round)?);
+            manifest.scheme = fitted.info().id;
+        }
         Ok(manifest)
     }
 }

@@ -10,8 +10,8 @@ use quorate_protocols::workload::Workload;
 /// The value of `scheme` that stands for `pad` with `prove_bound`.
 const BOUNDED_SCHEME: &str = "pad-bounded";
 
-/// The value of `scheme` that stands for `pad` with `vertical_edition = 2`.
-const SECOND_VERTICAL_SCHEME: &str = "pad-vertical-2";
+/// The values of `scheme` that stand for `pad` with a `vertical_edition`.
+const VERTICAL_SCHEMES: [(u8, &str); 2] = [(2, "pad-vertical-2"), (3, "pad-vertical-3")];
 
 /// The workload tables that a released request has a key for.
 const RELEASED_TABLES: [&str; 12] = [
@@ -19,20 +19,29 @@ const RELEASED_TABLES: [&str; 12] = [
     "evaluate", "audit",
 ];
 
-/// Returns the real scheme of a request, whether the parties prove their bound, and whether the job is a vertical one of
-/// the second edition.
-pub(crate) fn split_scheme(scheme: String) -> (String, bool, bool) {
-    let (proves_bound, is_second) = (scheme == BOUNDED_SCHEME, scheme == SECOND_VERTICAL_SCHEME);
-    (if proves_bound || is_second { "pad".to_owned() } else { scheme }, proves_bound, is_second)
+/// The settings that the key `scheme` of a request stands for.
+pub(crate) struct CarriedByScheme {
+    pub(crate) scheme: String,
+    pub(crate) proves_bound: bool,
+    pub(crate) vertical_edition: u8,
+}
+
+/// Returns the real scheme of a request, and the settings in its name.
+pub(crate) fn split_scheme(written: String) -> CarriedByScheme {
+    let proves_bound = written == BOUNDED_SCHEME;
+    let vertical = VERTICAL_SCHEMES.iter().find(|(_, name)| *name == written);
+    let vertical_edition = vertical.map_or(1, |(edition, _)| *edition);
+    let scheme = if proves_bound || vertical.is_some() { "pad".to_owned() } else { written };
+    CarriedByScheme { scheme, proves_bound, vertical_edition }
 }
 
 /// Reverses [`split_scheme`].
-pub(crate) fn join_scheme(scheme: String, proves_bound: bool, is_second: bool) -> String {
-    match (proves_bound, is_second) {
-        (true, _) => BOUNDED_SCHEME.to_owned(),
-        (_, true) => SECOND_VERTICAL_SCHEME.to_owned(),
-        _ => scheme,
+pub(crate) fn join_scheme(scheme: String, proves_bound: bool, vertical_edition: u8) -> String {
+    if proves_bound {
+        return BOUNDED_SCHEME.to_owned();
     }
+    let vertical = VERTICAL_SCHEMES.iter().find(|(edition, _)| *edition == vertical_edition);
+    vertical.map_or(scheme, |(_, name)| (*name).to_owned())
 }
 
 /// Returns whether a released request lacks the key of this workload table.

@@ -42,8 +42,8 @@ pub(crate) fn take_spec(draft: &mut JobDraft) -> JobSpec {
 /// Returns the request for a job. An aggregator resolves it to the same job.
 #[must_use]
 pub fn to_request(job: Job) -> JobSpec {
-    let Job { mut general, workload, proves_bound, is_second_vertical, .. } = job;
-    general.scheme = join_scheme(general.scheme, proves_bound, is_second_vertical);
+    let Job { mut general, workload, proves_bound, vertical_edition, .. } = job;
+    general.scheme = join_scheme(general.scheme, proves_bound, vertical_edition);
     with_general_keys!(general => JobSpec { ..JobSpec::bare("", 0).with_table(workload) })
 }
 

@@ -41,6 +41,15 @@ impl JoinedRows<'_> {
     /// # Errors
     /// [`DpError`] when no sampler has the job's label noise.
     pub fn train(&self, seeds: &Seeds<'_>) -> Result<Vec<PartyWeights>, DpError> {
+        self.train_in_batches(self.spec.batch, seeds)
+    }
+
+    /// As [`JoinedRows::train`], with batches of `size` rows.
+    pub(super) fn train_in_batches(
+        &self,
+        size: u32,
+        seeds: &Seeds<'_>,
+    ) -> Result<Vec<PartyWeights>, DpError> {
         let spec = self.spec;
         let mut models: Vec<PartyWeights> = spec
             .blocks
@@ -55,7 +64,7 @@ impl JoinedRows<'_> {
             .collect();
         for epoch in 0..spec.epochs {
             let order = (seeds.order)(epoch);
-            let batches = batches(self.trained, spec.batch as usize, &order);
+            let batches = batches(self.trained, size as usize, &order);
             for (counter, rows) in (0u32..).zip(&batches) {
                 self.step(&mut models, rows, &(seeds.noise)(epoch, counter))?;
             }

@@ -144,7 +144,12 @@ pub fn repeat(
     let (targets, with_label) = fill_targets(holder_table, spec, &rows)?;
     let trained: Vec<u32> =
         (0u32..).zip(&with_label).filter(|(_, has)| **has).map(|(row, _)| row).collect();
-    let batches = trained.len().checked_div(spec.batch as usize).unwrap_or(0);
+    let count_batches = |size: u32| trained.len().checked_div(size as usize).unwrap_or(0);
+    // A replay does not name the job's edition, but batches that have grown are at most half as many.
+    let grown = spec.grow_batch(u32::try_from(trained.len()).unwrap_or(u32::MAX));
+    let has_grown = holder.noise.first().is_some_and(|seeds| seeds.len() == count_batches(grown));
+    let size = if has_grown { grown } else { spec.batch };
+    let batches = count_batches(size);
     if holder.noise.len() != epochs || holder.noise.iter().any(|own| own.len() != batches) {
         return Err(wrong("the label holder's recorded noise does not match the batches"));
     }
@@ -158,7 +163,9 @@ pub fn repeat(
         },
     };
     let joined = JoinedRows { spec, blocks: &blocks, targets: &targets, trained: &trained };
-    let models = joined.train(&seeds).map_err(|error| LearnError::Data(error.to_string()))?;
+    let models = joined
+        .train_in_batches(size, &seeds)
+        .map_err(|error| LearnError::Data(error.to_string()))?;
     Ok(VerticalReplayResult {
         rows: rows.len(),
         weights: models.iter().map(|own| own.hash()).collect(),

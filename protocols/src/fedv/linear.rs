@@ -268,7 +268,7 @@ impl PartyWeights {
         let sums = residuals.chunks(rows.max(1)).map(|own| own.iter().sum::<i64>());
         for ((b, v), sum) in self.bias.iter_mut().zip(&mut self.bias_velocity).zip(sums) {
             *v = spec.momentum * *v + sum as f64 / RESIDUAL_ONE * scale;
-            let bias = *b as f64 / WEIGHT_ONE - spec.learning_rate * *v;
+            let bias = *b as f64 / WEIGHT_ONE - spec.scale_learning_rate(rows) * *v;
             *b = fixed(bias, WEIGHT_ONE, WEIGHT_CLIP);
         }
     }
@@ -283,6 +283,7 @@ impl PartyWeights {
         products: &[i64],
     ) {
         let scale = 1.0 / (rows.max(1) as f64);
+        let learning_rate = spec.scale_learning_rate(rows);
         let outputs = self.outputs.max(1);
         let Some((velocity, tally)) = self.velocity.split_at_mut_checked(self.fixed.len()) else {
             return;
@@ -300,7 +301,7 @@ impl PartyWeights {
             for ((w, v), product) in w.iter_mut().zip(v.iter_mut()).zip(products) {
                 let weight = *w as f64 / WEIGHT_ONE;
                 *v = spec.momentum * *v + *product as f64 / PRODUCT_ONE * scale + spec.l2 * weight;
-                *w = fixed(weight - spec.learning_rate * *v, WEIGHT_ONE, WEIGHT_CLIP);
+                *w = fixed(weight - learning_rate * *v, WEIGHT_ONE, WEIGHT_CLIP);
             }
         }
         // The authorities open no score behind which too few passive parties have a feature.

@@ -15,11 +15,37 @@ impl Manifest {
     #[doc(hidden)]
     pub const SECOND_VERTICAL_EDITION: u16 = 3;
 
+    /// The `version` of a vertical job of the third edition, which has all rules of the second.
+    #[doc(hidden)]
+    pub const THIRD_VERTICAL_EDITION: u16 = 4;
+
+    /// Returns the `vertical_edition` of the job, which is 1 for other jobs too.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn vertical_edition(&self) -> u8 {
+        match self.version {
+            Self::SECOND_VERTICAL_EDITION if self.is_vertical() => 2,
+            Self::THIRD_VERTICAL_EDITION if self.is_vertical() => 3,
+            _ => 1,
+        }
+    }
+
+    /// Returns the rows of a full batch, if the job is a linear one with so many `labelled` common rows.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_batch_rows(&self, labelled: u32) -> u32 {
+        match super::spec(self) {
+            Ok(spec) if self.vertical_edition() >= 3 => spec.grow_batch(labelled),
+            Ok(spec) => spec.batch,
+            Err(_) => 0,
+        }
+    }
+
     /// Returns whether a vertical job aligns only by oblivious transfer, and lets a linear training end in a last model.
     #[doc(hidden)]
     #[must_use]
     pub const fn has_second_vertical_edition(&self) -> bool {
-        self.is_vertical() && self.version == Self::SECOND_VERTICAL_EDITION
+        self.vertical_edition() >= 2
     }
 
     /// Returns whether a linear training also opens the final scores of its labelled rows, for the last model.

@@ -61,6 +61,7 @@ pub mod align;
 #[cfg(test)]
 mod attack_tests;
 pub mod authority;
+mod batch_size;
 pub mod executor;
 pub mod linear;
 pub(crate) mod manifest;
@@ -567,12 +568,13 @@ pub(crate) fn batch_rows(manifest: &Manifest, epoch: &EpochOpen, counter: u32) -
         return trees::step_rows(trees, epoch, counter);
     }
     let (trained, scored) = (epoch.split.0, manifest.count_scored_rows(epoch.split));
-    let start = counter.checked_mul(spec.batch)?;
+    let size = manifest.count_batch_rows(trained);
+    let start = counter.checked_mul(size)?;
     if epoch.epoch < spec.epochs {
-        let end = start.checked_add(spec.batch)?;
-        return (end <= trained).then_some(spec.batch);
+        let end = start.checked_add(size)?;
+        return (end <= trained).then_some(size);
     }
-    scored.checked_sub(start).filter(|left| *left > 0).map(|left| left.min(spec.batch))
+    scored.checked_sub(start).filter(|left| *left > 0).map(|left| left.min(size))
 }
 
 /// Returns what a batch of an epoch is for.

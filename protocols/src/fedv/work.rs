@@ -658,7 +658,7 @@ impl Order {
         if spec.trees().is_some() {
             return Ok(Self { batches: vec![with, without] });
         }
-        let size = spec.batch as usize;
+        let size = manifest.count_batch_rows(open.split.0) as usize;
         if open.epoch >= spec.epochs {
             if manifest.scores_labelled_rows() {
                 without.extend(with);

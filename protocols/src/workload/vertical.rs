@@ -270,7 +270,8 @@ pub struct VerticalSpec {
     /// Number of passes over the rows. Linear models require it. Limits: 1 to 10,000.
     #[serde(default)]
     pub epochs: u32,
-    /// Number of rows in a batch. Linear models require it. Limits: at least 4 per feature of the widest party without
+    /// Number of rows in a batch. Linear models require it. With `vertical_edition = 3` and many rows, up to 8 batches become
+    /// one, whose step is as much longer. Limits: at least 4 per feature of the widest party without
     /// labels; at most 16,384.
     #[serde(default)]
     pub batch: u32,
@@ -408,13 +409,18 @@ impl VerticalSpec {
     /// a control message, with room for envelopes.
     #[must_use]
     pub fn fits_messages(&self, authorities: usize) -> bool {
+        self.fits_batch(self.batch, authorities)
+    }
+
+    /// As [`VerticalSpec::fits_messages`], for a batch of so many `rows`.
+    pub(crate) fn fits_batch(&self, rows: u32, authorities: usize) -> bool {
         let most = MAX_MESSAGE_BYTES as u64 * 5 / 8;
         let outputs = self.outputs() as u64;
         let passive = self.blocks.len().saturating_sub(1) as u64;
         let authorities = authorities as u64;
-        let scores = u64::from(self.batch).saturating_mul(outputs).saturating_mul(8);
+        let scores = u64::from(rows).saturating_mul(outputs).saturating_mul(8);
         let products = self.features().saturating_mul(outputs).saturating_mul(8);
-        let asked = scores.saturating_mul(passive).saturating_add(u64::from(self.batch) * 8);
+        let asked = scores.saturating_mul(passive).saturating_add(u64::from(rows) * 8);
         let shown = scores.saturating_add(products).saturating_mul(authorities);
         asked.max(shown).max(self.max_rows.div_ceil(8)) <= most
     }

@@ -179,7 +179,10 @@ mod external {
         let found = world.fail("doctor --store agg");
         assert!(found.contains("STORE_UNAVAILABLE") && found.contains("PostgreSQL"), "{found}");
         // The server has removed its socket.
-        assert!(found.contains("No such file or directory") && !found.contains("bucket"), "{found}");
+        assert!(
+            found.contains("No such file or directory") && !found.contains("bucket"),
+            "{found}"
+        );
         postgres.resume();
         wait_until("a working store", || shows("\nquorate_store_up 1"));
     }

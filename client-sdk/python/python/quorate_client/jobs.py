@@ -522,7 +522,7 @@ class Vertical(JobSpec):
             schemas = json.dumps([(name, dict(one.fields)) for name, one in self.vertical.items()])
             return {
                 "vertical": json.loads(_core.vertical_table(schemas, self.label_holder, *chosen)),
-                "vertical_edition": 2,
+                "vertical_edition": 3,
             }
         if any(one is not None for one in chosen):
             raise ValueError("model, rounds and epsilon need schemas; set them in the table")

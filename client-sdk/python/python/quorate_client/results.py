@@ -685,7 +685,7 @@ class Part:
         if trees is None:
             raise ValueError(
                 "this part has no such trees; train with model = {'boost': {}}, or for a linear model's "
-                "last model with vertical_edition = 2 and two classes"
+                "last model with vertical_edition = 2 or 3, and two classes"
             )
         booster = xgboost.Booster()
         booster.load_model(bytearray(json.dumps(trees, ensure_ascii=False).encode()))

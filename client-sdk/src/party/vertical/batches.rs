@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::try_join_all;
 use quorate_crypto::sum::Label;
 use quorate_protocols::fedv::executor::Executor;
 use quorate_protocols::fedv::linear::PartyWeights;
@@ -256,14 +257,13 @@ impl VerticalRun<'_> {
         {
             return Ok(Arc::clone(opening));
         }
-        let mut ciphertexts = Vec::new();
         let space = format!("{}/vertical/frozen", self.job);
         self.party.store.blobs().delete_namespace(&space).await?;
         let frozen = freeze.peek()?;
         let roster = frozen.epoch.peek()?.roster;
-        for header in &frozen.members {
-            ciphertexts.push(self.fetch_uncovered(&roster, &header.peek()?).await?);
-        }
+        let headers = frozen.members.iter().map(Signed::peek).collect::<Result<Vec<_>, _>>()?;
+        let downloads = headers.iter().map(|header| self.fetch_uncovered(&roster, header));
+        let mut ciphertexts = try_join_all(downloads).await?;
         if fields.purpose == BatchPurpose::Train {
             self.add_stored(&at.1, freeze, &fields, &mut ciphertexts).await?;
         }

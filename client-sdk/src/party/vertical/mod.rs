@@ -22,11 +22,13 @@ use service::{look, mark, submit, tell};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use futures_util::future::try_join_all;
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::sum::Label;
 use quorate_models::internal::LinearPart;
 use quorate_protocols::fedv::executor::BatchOpening;
 use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, Targets, decisions};
+use quorate_protocols::fedv::messages::VerticalMessage;
 use quorate_protocols::fedv::party::{VerticalPartyEvent, VerticalPartyJob, VerticalPartyOutput};
 use quorate_protocols::fedv::work::{Order, Participant};
 use quorate_protocols::fedv::{label_charge, spec, tree_spec};
@@ -252,6 +254,19 @@ async fn can_pay(party: &PartyCore, job: &Hex32, manifest: &Manifest) -> Result<
     }
 }
 
+/// Returns whether a message is one of several that the aggregator takes in any order: a request for each authority, or a
+/// gradient for each party.
+const fn is_independent(message: &Message) -> bool {
+    matches!(
+        message,
+        Message::Vertical(VerticalMessage::ProductAsk(_) | VerticalMessage::Gradient(_))
+    )
+}
+
+const fn sends_independently(output: &VerticalPartyOutput) -> bool {
+    matches!(output, Output::Send { message, .. } if is_independent(message))
+}
+
 fn learn(error: LearnError) -> PartyError {
     PartyError::Training(error.into())
 }
@@ -400,7 +415,7 @@ impl<'a> VerticalRun<'a> {
         if spec.holder == self.party.name {
             let trained = self.machine.trained().unwrap_or(&[]);
             let rows = trained.iter().map(|byte| byte.count_ones()).sum::<u32>();
-            let batches = rows.checked_div(spec.batch).unwrap_or(0);
+            let batches = rows.checked_div(self.manifest.count_batch_rows(rows)).unwrap_or(0);
             let of_epoch = |epoch| {
                 let seed = |batch| Hex32(*own.noise_seed((epoch, batch)).expose());
                 (0..batches).map(seed).collect()
@@ -425,13 +440,26 @@ impl<'a> VerticalRun<'a> {
         Ok(self.party.handle((&self.id, None), &mut self.machine, event, also).await??)
     }
 
+    /// Sends at once all `messages` that the aggregator has not taken yet. Returns whether it has them all now.
+    async fn tell_together(&mut self, messages: &[Message]) -> Result<bool, PartyError> {
+        let name = |message: &Message| hash_parts("sent", &[&message.to_wire()]);
+        let unsent =
+            Vec::from_iter(messages.iter().filter(|message| !self.sent.contains(&name(message))));
+        let calls = unsent.iter().map(|message| tell(self.party, &self.job, message));
+        let answers = try_join_all(calls).await?;
+        let taken = unsent.into_iter().zip(&answers).filter(|(_, is_taken)| **is_taken);
+        self.sent.extend(taken.map(|(message, _)| name(message)));
+        Ok(!answers.contains(&false))
+    }
+
     /// Sends and computes what outputs ask for, and what follows from it.
     async fn pursue(&mut self, outputs: Vec<VerticalPartyOutput>) -> Result<Pursued, PartyError> {
         let mut todo = outputs;
         let mut done = Pursued::Nothing;
         loop {
             let mut next = Vec::new();
-            for output in todo {
+            let mut outputs = todo.into_iter().peekable();
+            while let Some(output) = outputs.next() {
                 match output {
                     Output::Send { message: Message::Submit(header), .. } => {
                         let label = header.peek()?.label;
@@ -447,13 +475,13 @@ impl<'a> VerticalRun<'a> {
                         }
                     }
                     Output::Send { message, .. } => {
-                        let hash = hash_parts("sent", &[&message.to_wire()]);
-                        if self.sent.contains(&hash) {
-                            continue;
+                        let mut messages = vec![message];
+                        while let Some(Output::Send { message, .. }) = outputs.next_if(|next| {
+                            messages.iter().all(is_independent) && sends_independently(next)
+                        }) {
+                            messages.push(message);
                         }
-                        if tell(self.party, &self.job, &message).await? {
-                            self.sent.insert(hash);
-                        } else {
+                        if !self.tell_together(&messages).await? {
                             done = Pursued::TryAgain;
                         }
                     }

@@ -65,8 +65,10 @@ impl VerticalAggregatorJob {
             return 0;
         };
         let widest = spec.widest();
+        let grows = self.charter.manifest.vertical_edition() >= 3;
+        let largest = if grows { spec.find_largest_batch() } else { spec.batch };
         let shape = ProductShape {
-            rows: spec.batch as usize,
+            rows: largest as usize,
             columns: usize::try_from(widest).unwrap_or(usize::MAX),
             outputs: spec.outputs(),
         };
@@ -150,11 +152,9 @@ impl VerticalAggregatorJob {
         if let Some(settings) = spec.trees() {
             return trees::count_steps(settings, trained.saturating_add(scored));
         }
-        let (of_epoch, scored) = (
-            trained / spec.batch.max(1),
-            self.charter.manifest.count_scored_rows((trained, scored)),
-        );
-        of_epoch.saturating_mul(spec.epochs).saturating_add(scored.div_ceil(spec.batch.max(1)))
+        let size = self.charter.manifest.count_batch_rows(trained).max(1);
+        let scored = self.charter.manifest.count_scored_rows((trained, scored));
+        (trained / size).saturating_mul(spec.epochs).saturating_add(scored.div_ceil(size))
     }
 
     /// Whether a party stored its features, or need not.

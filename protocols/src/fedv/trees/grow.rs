@@ -10,9 +10,18 @@
 //! A *single-column tree* cuts one number into at most 12 leaves, or one category into at most 9. It doubles the learning rate,
 //! up to 1.
 //!
+//! From edition 3 on, an owner begins with *surveys*, because random draws seldom hit the few useful columns of a wide table.
+//! A survey cuts off both tails of a few columns in turn, or two levels of a category. A tail is one leaf, so it gets the
+//! noise only once. A single-column tree then triples the learning rate, and takes the column with the largest *promise*: the
+//! gain that its latest survey or single-column tree has left. General trees draw by the square of the importance. With more
+//! than 10 columns, fewer than half of both kinds of draws are uniform.
+//!
 //! A split whose sides have `n_a` and `n_b` rows and the noised sums `G_a` and `G_b` adds
 //! `n_a n_b / (n_a + n_b) * ((G_a / n_a - G_b / n_b)^2 - v)` to its column's *importance*, where `v` is the variance of the noise
 //! in that difference. Importance decays with each tree. It depends only on opened sums, so it costs no privacy budget.
+
+use core::ops::{Range, RangeInclusive};
+use std::collections::BTreeMap;
 
 use rand_chacha::ChaCha20Rng;
 use rand_core::Rng as _;
@@ -42,6 +51,56 @@ const SINGLE_RATE: f64 = 2.0;
 const DECAY: f64 = 0.95;
 /// Assumed variance of the true mean residual of a leaf. A leaf shrinks where the noise outweighs it.
 const LEAF_VARIANCE: f64 = 0.01;
+
+/// Columns of one survey. A party with few trees takes more, up to the 8 that a path may have.
+const SURVEYED_COLUMNS: RangeInclusive<usize> = 4..=8;
+/// Share of a node's rows that a survey cuts off.
+const TAIL: f64 = 1.0 / NUMBER_LEAVES as f64;
+/// Factor on the learning rate of a tree that cuts a single column, after surveys.
+const SURVEYED_SINGLE_RATE: f64 = 3.0;
+/// Least share of the draws that ignore the importance, after surveys.
+const LEAST_UNIFORM_SHARE: f64 = 0.1;
+/// Most columns among which half of the draws ignore the importance, after surveys.
+const NARROW_COLUMNS: f64 = 10.0;
+
+/// How an owner finds its useful columns.
+#[derive(Clone, Copy)]
+pub(super) enum ColumnSearch {
+    /// By random draws alone.
+    Random,
+    /// By surveys in up to half of the owner's `turns`, which follow its `earlier` trees.
+    Surveys { earlier: usize, turns: usize },
+}
+
+/// The columns that a tree may cut.
+enum TreePlan {
+    Mean,
+    General { reach: f64, draw: ColumnDraw },
+    Single { column: usize, rate_factor: f64 },
+    Survey { columns: Range<usize> },
+}
+
+/// How a general tree draws the column of a split.
+#[derive(Clone, Copy)]
+struct ColumnDraw {
+    /// Probability of ignoring the importance.
+    uniform_share: f64,
+    squares_importance: bool,
+}
+
+impl ColumnDraw {
+    const RANDOM: Self = Self { uniform_share: 0.5, squares_importance: false };
+}
+
+/// A node that waits for its split.
+struct OpenNode<'a> {
+    place: usize,
+    rows: &'a mut [u32],
+    /// Number of leaves that it may still have.
+    budget: u32,
+    /// Number of a survey's cuts that its ancestors have tried.
+    tried: usize,
+}
 
 /// One column of a party, over the aligned rows.
 pub struct TreeColumn {
@@ -161,37 +220,132 @@ impl TreeGrower {
 
     /// Draws the job's tree `number` on `rows`, which must be ascending.
     #[must_use]
-    pub fn draw(&self, number: u32, mut rows: Vec<u32>, rng: &mut ChaCha20Rng) -> TreeDraft {
-        let (turn, most) = (self.trees.len(), 1u32 << self.settings.depth);
-        let is_mean = number == 0 || self.columns.is_empty();
-        let single = (turn % 2 == 1 && !is_mean).then(|| self.draw_column(rng));
+    pub fn draw(&self, number: u32, rows: Vec<u32>, rng: &mut ChaCha20Rng) -> TreeDraft {
+        self.draw_by(ColumnSearch::Random, number, rows, rng)
+    }
+
+    fn plan_tree(&self, search: ColumnSearch, number: u32, rng: &mut ChaCha20Rng) -> TreePlan {
+        let turn = self.trees.len();
+        let width = self.columns.len();
+        if number == 0 || width == 0 {
+            return TreePlan::Mean;
+        }
+        let is_single = turn % 2 == 1;
         let reach = if turn / 2 % 2 == 1 { REACHES[1] } else { REACHES[0] };
-        let budget = match single.and_then(|column| self.columns.get(column)) {
-            _ if is_mean => 1,
-            Some(column) if column.is_category => most.min(LEVEL_LEAVES),
-            Some(_) => most.min(NUMBER_LEAVES),
-            None => most,
+        let ColumnSearch::Surveys { earlier, turns } = search else {
+            let draw = ColumnDraw::RANDOM;
+            return match is_single {
+                true => TreePlan::Single {
+                    column: self.draw_column(draw, rng),
+                    rate_factor: SINGLE_RATE,
+                },
+                false => TreePlan::General { reach, draw },
+            };
+        };
+
+        let most_surveys = (turns / 2).max(1);
+        let each =
+            width.div_ceil(most_surveys).clamp(*SURVEYED_COLUMNS.start(), *SURVEYED_COLUMNS.end());
+        let surveys = earlier..earlier + width.div_ceil(each).min(most_surveys);
+        if surveys.contains(&turn) {
+            let first = (turn - earlier) * each;
+            return TreePlan::Survey { columns: first..width.min(first + each) };
+        }
+        let mut uniform_share = ColumnDraw::RANDOM.uniform_share;
+        // Columns that no survey has reached are found only by chance.
+        if surveys.len() * each >= width {
+            let share = uniform_share * NARROW_COLUMNS / width as f64;
+            uniform_share = share.clamp(LEAST_UNIFORM_SHARE, uniform_share);
+        }
+        if !is_single {
+            let draw = ColumnDraw { uniform_share, squares_importance: true };
+            return TreePlan::General { reach, draw };
+        }
+        let column = match uniform(rng) < uniform_share {
+            true => below(rng, width),
+            false => self.find_promising_column(&surveys),
+        };
+        TreePlan::Single { column, rate_factor: SURVEYED_SINGLE_RATE }
+    }
+
+    /// Returns the column with the largest promise. The trees of the turns in `surveys` are surveys.
+    fn find_promising_column(&self, surveys: &Range<usize>) -> usize {
+        let mut promises = vec![0.0; self.columns.len()];
+        for (turn, tree) in self.trees.iter().enumerate() {
+            let rate_factor = match turn {
+                _ if surveys.contains(&turn) => 1.0,
+                _ if turn % 2 == 1 => SURVEYED_SINGLE_RATE,
+                _ => continue,
+            };
+            let unfitted = 1.0 - self.scale_rate(rate_factor);
+            let mut gains = BTreeMap::<u32, Vec<f64>>::new();
+            for node in &tree.nodes {
+                if let Some(split) = node.split {
+                    gains.entry(split.column).or_default().push(node.gain);
+                }
+            }
+            for (column, mut gains) in gains {
+                // A survey has two splits of a column, and further ones would mostly add chance.
+                gains.sort_by(|a, b| b.total_cmp(a));
+                if let Some(promise) = promises.get_mut(column as usize) {
+                    *promise = gains.iter().take(2).sum::<f64>() * unfitted * unfitted;
+                }
+            }
+        }
+        let best = promises.iter().enumerate().max_by(|(_, a), (_, b)| a.total_cmp(b));
+        best.map_or(0, |(column, _)| column)
+    }
+
+    fn scale_rate(&self, factor: f64) -> f64 {
+        (factor * self.settings.learning_rate).min(1.0)
+    }
+
+    /// As [`TreeGrower::draw`], with the `search` of the job's edition.
+    pub(super) fn draw_by(
+        &self,
+        search: ColumnSearch,
+        number: u32,
+        mut rows: Vec<u32>,
+        rng: &mut ChaCha20Rng,
+    ) -> TreeDraft {
+        let most = 1u32 << self.settings.depth;
+        let plan = self.plan_tree(search, number, rng);
+        let budget = match &plan {
+            TreePlan::Mean => 1,
+            TreePlan::Single { column, .. } => match self.columns.get(*column) {
+                Some(column) if column.is_category => most.min(LEVEL_LEAVES),
+                _ => most.min(NUMBER_LEAVES),
+            },
+            TreePlan::General { .. } | TreePlan::Survey { .. } => most,
         };
         let mut nodes = vec![DrawnNode::default()];
         let (mut values, mut spare) = (Zeroizing::new(Vec::with_capacity(rows.len())), Vec::new());
-        // Each entry is a node, its rows, and the number of leaves that it may still have.
-        let mut waiting = vec![(0, rows.as_mut_slice(), budget)];
+        let mut waiting = vec![OpenNode { place: 0, rows: &mut rows, budget, tried: 0 }];
         // The position of each row's leaf, or 0 where it is not known.
         let mut places = Zeroizing::new(vec![0u16; self.scores.len()]);
-        while let Some((place, rows, budget)) = waiting.pop() {
+        while let Some(OpenNode { place, rows, budget, mut tried }) = waiting.pop() {
             let left = count(nodes.len());
-            let tries = if budget > 1 && rows.len() / 2 >= self.settings.min_rows as usize {
-                TRIES
-            } else {
-                0
+            let tries = match &plan {
+                _ if budget <= 1 || rows.len() / 2 < self.settings.min_rows as usize => 0,
+                TreePlan::Survey { columns } => (2 * columns.len()).saturating_sub(tried),
+                _ => TRIES,
             };
             let split = (0..tries).find_map(|_| {
-                let (column, quantile) = match single {
-                    Some(column) => (column, f64::from(budget / 2) / f64::from(budget)),
-                    None => (
-                        self.draw_column(rng),
+                let (column, quantile) = match &plan {
+                    TreePlan::Mean => return None,
+                    TreePlan::Single { column, .. } => {
+                        (*column, f64::from(budget / 2) / f64::from(budget))
+                    }
+                    TreePlan::General { reach, draw } => (
+                        self.draw_column(*draw, rng),
                         1.0 / (1.0 + libm::exp(reach * (2.0 * uniform(rng) - 1.0))),
                     ),
+                    TreePlan::Survey { columns } => {
+                        let column = columns.start + tried / 2;
+                        let quantile = if tried % 2 == 0 { TAIL } else { 1.0 - TAIL };
+                        tried += 1;
+                        (column, quantile)
+                    }
                 };
                 let own = self.columns.get(column)?;
                 let read = |row: &u32| own.values.get(*row as usize).copied();
@@ -212,14 +366,21 @@ impl TreeGrower {
                 continue;
             };
             let (all, middle) = (rows.len(), partition(&split, rows, &values, &mut spare));
-            let share = match single {
-                None => budget / 2,
-                Some(_) if split.is_level => budget - 1,
-                Some(_) => count((budget as usize * middle + all / 2) / all).clamp(1, budget - 1),
+            let share = match plan {
+                TreePlan::Single { .. } if split.is_level => budget - 1,
+                TreePlan::Single { .. } => {
+                    count((budget as usize * middle + all / 2) / all).clamp(1, budget - 1)
+                }
+                // A side with less than a quarter of the rows is a tail, and stays a leaf.
+                TreePlan::Survey { .. } if middle * 4 < all => 1,
+                TreePlan::Survey { .. } if (all - middle) * 4 < all => budget - 1,
+                _ => budget / 2,
             };
             let (first, second) = rows.split_at_mut(middle);
-            waiting
-                .extend([(nodes.len(), first, share), (nodes.len() + 1, second, budget - share)]);
+            waiting.extend([
+                OpenNode { place: nodes.len(), rows: first, budget: share, tried },
+                OpenNode { place: nodes.len() + 1, rows: second, budget: budget - share, tried },
+            ]);
             nodes.extend([DrawnNode::default(); 2]);
         }
         let mut free: Vec<u8> = (0..=u8::MAX).take(most as usize).collect();
@@ -234,20 +395,27 @@ impl TreeGrower {
             names.get(place).copied().unwrap_or(0)
         };
         let leaves = Zeroizing::new(places.iter().enumerate().map(leaf).collect());
-        let factor = if single.is_some() { SINGLE_RATE } else { 1.0 };
-        let rate = (number > 0).then_some((factor * self.settings.learning_rate).min(1.0));
+        let factor = match plan {
+            TreePlan::Single { rate_factor, .. } => rate_factor,
+            _ => 1.0,
+        };
+        let rate = (number > 0).then_some(self.scale_rate(factor));
         TreeDraft { tree, names, rate, leaves }
     }
 
-    /// Draws a column: half of the time uniformly, and otherwise by importance.
-    fn draw_column(&self, rng: &mut ChaCha20Rng) -> usize {
-        let total: f64 = self.importance.iter().map(|own| own.max(0.0)).sum();
-        if total <= 0.0 || uniform(rng) < 0.5 {
+    /// Draws a column, uniformly or by importance.
+    fn draw_column(&self, draw: ColumnDraw, rng: &mut ChaCha20Rng) -> usize {
+        let weigh = |importance: &f64| {
+            let weight = importance.max(0.0);
+            if draw.squares_importance { weight * weight } else { weight }
+        };
+        let total: f64 = self.importance.iter().map(weigh).sum();
+        if total <= 0.0 || uniform(rng) < draw.uniform_share {
             return below(rng, self.columns.len());
         }
         let mut rest = uniform(rng) * total;
-        let is_reached = |own: &f64| {
-            rest -= own.max(0.0);
+        let is_reached = |importance: &f64| {
+            rest -= weigh(importance);
             rest < 0.0
         };
         self.importance.iter().position(is_reached).unwrap_or(0)
@@ -452,5 +620,56 @@ mod tests {
             }
             grower.grow(draft, &[], 0.0);
         }
+    }
+
+    /// Lets a party with 40 columns grow 24 trees on labels that follow the upper tail of the last column.
+    fn grow_wide(restarts: bool) -> Vec<DrawnTree> {
+        const ROWS: usize = 4000;
+        let make_grower = |trees| {
+            let mut rng = ChaCha20Rng::seed_from_u64(1);
+            let draw_column = |_| {
+                let values: Vec<f32> = (0..ROWS).map(|_| below(&mut rng, 1000) as f32).collect();
+                TreeColumn { is_category: false, values: Zeroizing::new(values) }
+            };
+            TreeGrower::new(
+                VerticalTrees::default(),
+                (0..40).map(draw_column).collect(),
+                ROWS,
+                trees,
+            )
+        };
+        let mut grower = make_grower(Vec::new());
+        let mut rng = ChaCha20Rng::seed_from_u64(2);
+        for number in 1..=24 {
+            let search = ColumnSearch::Surveys { earlier: 0, turns: 24 };
+            let draft = grower.draw_by(search, number, (0..count(ROWS)).collect(), &mut rng);
+            let mut sums = [0.0; 64];
+            for (row, leaf) in draft.leaves.iter().enumerate() {
+                let label = f64::from(grower.columns[39].values[row] > 900.0);
+                sums[usize::from(*leaf)] += label - 0.1 - grower.scores[row] as f64 / LEAF_ONE;
+            }
+            grower.grow(draft, &sums, 0.0);
+            if restarts && number == 14 {
+                grower = make_grower(grower.trees);
+            }
+        }
+        grower.trees
+    }
+
+    fn list_columns(tree: &DrawnTree) -> Vec<u32> {
+        tree.nodes.iter().filter_map(|node| Some(node.split?.column)).collect()
+    }
+
+    #[test]
+    fn surveys_try_every_column_and_the_next_single_column_tree_takes_the_useful_one() {
+        let trees = grow_wide(false);
+        let surveyed = Vec::from_iter(trees[..10].iter().flat_map(list_columns));
+        assert_eq!(surveyed, Vec::from_iter((0..40).flat_map(|column| [column; 2])));
+        assert_eq!(list_columns(&trees[11]), [39; 11]);
+    }
+
+    #[test]
+    fn a_restarted_party_goes_on_with_the_same_trees() {
+        assert!(grow_wide(true) == grow_wide(false));
     }
 }

@@ -8,7 +8,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use zeroize::Zeroizing;
 
-use super::grow::{DrawnTree, LEAF_BITS, TreeDraft, TreeGrower, shuffle};
+use super::grow::{ColumnSearch, DrawnTree, LEAF_BITS, TreeDraft, TreeGrower, shuffle};
 use super::pads::{
     self, CHECK_WORD, PadUse, RelayOrder, batch_bytes, to_bytes, to_word, word_at, words,
 };
@@ -296,7 +296,7 @@ impl TreeWorker {
             (0u32..).zip(is_used.iter()).filter(|(_, is_used)| **is_used).map(|(row, _)| row);
         let number = step(&at.fields);
         let mut rng = ChaCha20Rng::from_seed(*own.tree_seed(number).expose());
-        let draft = self.grower.draw(number, ascending.collect(), &mut rng);
+        let draft = self.grower.draw_by(choose_search(own)?, number, ascending.collect(), &mut rng);
         let leaf = |row: &u32| draft.leaves.get(*row as usize).copied().unwrap_or(0);
         let leaves = Zeroizing::new(rows.iter().map(leaf).collect::<Vec<u8>>());
 
@@ -420,6 +420,18 @@ impl TreeWorker {
         self.grower.grow(asked.draft, &sums, leaf_sigma(spec));
         Ok(self.grower.trees().last().cloned().map_or(OpenedStep::Discarded, OpenedStep::Tree))
     }
+}
+
+/// Returns how this party finds its useful columns in the job's edition.
+fn choose_search(party: &Participant<'_>) -> Result<ColumnSearch, Rejection> {
+    if party.manifest.vertical_edition() < 3 {
+        return Ok(ColumnSearch::Random);
+    }
+    let spec = spec(party.manifest)?;
+    // The label holder's first tree is the mean.
+    let earlier = usize::from(spec.holder == *party.me);
+    let turns = tree_spec(party.manifest)?.trees as usize / spec.blocks.len().max(1);
+    Ok(ColumnSearch::Surveys { earlier, turns })
 }
 
 /// Returns the seed of a tree's relay, if the job has two authorities.
