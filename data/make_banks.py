@@ -6,6 +6,8 @@ from pathlib import Path
 
 #: Rows of each bank in May and in June.
 ROWS = {1: (2400, 1000), 2: (1600, 600), 3: (2000, 700)}
+#: Loans of each bank.
+LOANS = 1200
 
 
 def draw_payment(draw: random.Random, bank: int, month: int, day: int = 0) -> str:
@@ -50,9 +52,29 @@ def write_columns(folder: Path) -> None:
         first += count
 
 
+def write_loans(folder: Path) -> None:
+    """Writes three banks' loans, made for small models with noise. Each bank at first takes only one of three risks."""
+    draw = random.Random(3)
+    for bank in range(3):
+        lines = ["id,date,amount,age,purpose,job,arrears,default"]
+        for row in range(LOANS):
+            day = 1 + 30 * row // LOANS
+            is_business, is_temporary, has_arrears = risks = [
+                (risk == bank or day > 24) and draw.random() < 0.15 for risk in range(3)
+            ]
+            purpose = "business" if is_business else draw.choice(["car", "home"])
+            job = "temporary" if is_temporary else "permanent"
+            amount = 100 * round(draw.lognormvariate(4, 0.7))
+            default = draw.random() < (0.9 if any(risks) else 0.02)
+            cells = [amount, draw.randrange(18, 80), purpose, job, "yes" if has_arrears else "no", int(default)]
+            lines.append(f"l{bank + 1}-{row},2026-04-{day:02}," + ",".join(map(str, cells)))
+        (folder / f"loans-{bank + 1}.csv").write_text("\n".join(lines) + "\n")
+
+
 def main() -> None:
-    """Writes two tables for each bank, and for each firm of a vertical job."""
+    """Writes the tables of each bank, and of each firm of a vertical job."""
     write_columns(Path(sys.argv[1]))
+    write_loans(Path(sys.argv[1]))
     draw = random.Random(1)
     for bank, counts in ROWS.items():
         for month, name, count in zip((5, 6), ("may", "june"), counts):

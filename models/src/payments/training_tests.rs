@@ -299,7 +299,11 @@ fn only_amounts_in_another_unit_give_a_warning() {
 
 #[test]
 fn the_examples_of_the_manual_are_the_generators() {
-    let world = World::with_mules([2100, 900, 10], 1);
+    let mut world = World::with_mules([2100, 900, 10], 1);
+    // With scams of nearly ordinary size, so few payments show the gain of the flags beyond chance.
+    for scam in world.payments.iter_mut().filter(|payment| payment.anomalous) {
+        scam.settled = Amount::worth(scam.settled.log_eur() - 1.0, Currency::Eur);
+    }
     let cut = |text: String, kept: &[usize]| {
         let cells = |line: &str| {
             Vec::from_iter(kept.iter().filter_map(|at| line.split(',').nth(*at))).join(",") + "\n"

@@ -175,7 +175,7 @@ fn the_readmes_files_score_alike_in_other_spellings_and_a_wrong_unit_is_named() 
     let command = super::two_commands::read_command("PV4FAD").replace("payments/", "");
     world.write("model.html", "earlier");
     let said = run_loudly(&world, &command.replace("bank?.csv", "bank1.csv bank2.csv bank3.csv"));
-    assert_says(&said, &["\nnetwork ", "model.html does not describe the new model"]);
+    assert_says(&said, &["is better for network.", "model.html does not describe the new model"]);
     let predict = |flags: &str| {
         let done = world
             .attempt(&format!("predict model.json new.csv bank1.csv bank2.csv bank3.csv {flags}"));
