@@ -289,22 +289,27 @@ async fn show(client: &Service, job: &JobStatus, json: bool) -> anyhow::Result<(
 }
 
 /// Why the aggregator itself holds up a job.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 enum Standstill {
     Suspended,
     StoreUnavailable,
+    /// The bucket is down, for this cause.
+    BucketUnavailable(String),
 }
+
+/// The key with the cause of a bucket's outage.
+const BUCKET_OUTAGE: &str = "bucket_outage";
 
 impl Standstill {
     /// Returns the key that reports it beside a job's status.
-    const fn key(self) -> &'static str {
+    const fn key(&self) -> &'static str {
         match self {
             Self::Suspended => "suspended",
-            Self::StoreUnavailable => "store_unavailable",
+            Self::StoreUnavailable | Self::BucketUnavailable(_) => "store_unavailable",
         }
     }
 
-    fn explain(self, job: &JobStatus) -> String {
+    fn explain(&self, job: &JobStatus) -> String {
         match self {
             Self::Suspended => format!(
                 "the job is suspended because the aggregator was restored from a copy; ask the operator to run `quorate store \
@@ -313,6 +318,10 @@ impl Standstill {
             ),
             Self::StoreUnavailable => "the aggregator cannot write to its store, as with a full disk; ask its operator to run \
                 `quorate doctor`".to_owned(),
+            Self::BucketUnavailable(cause) => format!(
+                "the aggregator cannot use its bucket: {}; ask its operator to run `quorate doctor`",
+                quorate_protocols::text::Clean(cause)
+            ),
         }
     }
 }
@@ -327,7 +336,13 @@ async fn fetch_standstill(client: &Service, job: &JobStatus) -> anyhow::Result<O
 
 fn read_standstill(status: &Value) -> Option<Standstill> {
     let all = [Standstill::Suspended, Standstill::StoreUnavailable];
-    all.into_iter().find(|cause| status[cause.key()].as_bool() == Some(true))
+    let found = all.into_iter().find(|cause| status[cause.key()].as_bool() == Some(true))?;
+    Some(match (found, status[BUCKET_OUTAGE].as_str()) {
+        (Standstill::StoreUnavailable, Some(cause)) => {
+            Standstill::BucketUnavailable(cause.to_owned())
+        }
+        (found, _) => found,
+    })
 }
 
 fn print(
@@ -338,8 +353,11 @@ fn print(
 ) -> anyhow::Result<()> {
     if json {
         let mut shown = serde_json::to_value(job)?;
-        if let Some(standstill) = standstill {
+        if let Some(standstill) = &standstill {
             shown[standstill.key()] = Value::Bool(true);
+        }
+        if let Some(Standstill::BucketUnavailable(cause)) = standstill {
+            shown[BUCKET_OUTAGE] = cause.into();
         }
         if !waiting.is_empty() {
             shown["waiting_changes"] = serde_json::to_value(waiting)?;

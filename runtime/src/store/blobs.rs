@@ -1,11 +1,13 @@
 //! Chunks of vectors: files named by their hash, grouped in namespaces that are erased whole.
 
 use std::collections::HashSet;
+use std::error::Error;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -22,11 +24,12 @@ use super::inputs::SEALED_CHUNK;
 use super::pairing::Pairing;
 use super::seal::OVERHEAD;
 use super::{StoreError, StoreKey, blocking, make_dir, sync_dir};
+use crate::clock::now_ms;
 use crate::leaf::leaf_hash;
 
 /// Longest time for a first look at a bucket.
 #[cfg(feature = "shared")]
-pub(super) const PROBED: std::time::Duration = std::time::Duration::from_secs(8);
+pub(super) const PROBED: Duration = Duration::from_secs(8);
 /// Most namespaces that are remembered as created.
 const MAX_DURABLE: usize = 256;
 
@@ -49,6 +52,13 @@ struct BlobBackend {
     key: OnceLock<StoreKey>,
     #[cfg(feature = "shared")]
     pairing: Pairing,
+    /// The last answer of [`Blobs::find_outage`].
+    outage: Mutex<Option<OutageCheck>>,
+}
+
+struct OutageCheck {
+    at_ms: u64,
+    cause: Option<String>,
 }
 
 impl BlobBackend {
@@ -60,6 +70,7 @@ impl BlobBackend {
             key: OnceLock::new(),
             #[cfg(feature = "shared")]
             pairing: Pairing::default(),
+            outage: Mutex::default(),
         }
     }
 }
@@ -113,7 +124,10 @@ impl Blobs {
         let fallback = Some(DeleteFallback { one_by_one, is_needed: AtomicBool::new(false) });
         let pairing = Pairing::new(url);
         let key = OnceLock::new();
-        Self { inner: Arc::new(BlobBackend { files, folder: None, fallback, key, pairing }) }
+        let outage = Mutex::default();
+        Self {
+            inner: Arc::new(BlobBackend { files, folder: None, fallback, key, pairing, outage }),
+        }
     }
 
     #[cfg(feature = "shared")]
@@ -189,6 +203,34 @@ impl Blobs {
         let written = tokio::time::timeout(PROBED, self.inner.files.put(&probe, few.into())).await;
         written.map_err(|_| StoreError::Interrupted)??;
         Ok(())
+    }
+
+    /// Returns why the bucket cannot be read, if the chunks are in one. The cause names no address, so any caller may see it.
+    #[doc(hidden)]
+    pub async fn find_outage(&self) -> Option<String> {
+        /// Callers poll, and each look is a request to the bucket.
+        const KEPT_MS: u64 = 5000;
+        /// The client's own retries end before this.
+        const PATIENCE: Duration = Duration::from_secs(4);
+        self.inner.fallback.as_ref()?;
+        let mut last = self.inner.outage.lock().await;
+        if let Some(check) = last.as_ref().filter(|check| now_ms() < check.at_ms + KEPT_MS) {
+            return check.cause.clone();
+        }
+        let probe = ObjectPath::from("probe/health");
+        let cause = match tokio::time::timeout(PATIENCE, self.inner.files.get(&probe)).await {
+            Ok(Err(error)) if !is_absent(&error) => {
+                tracing::warn!(%error, "the bucket cannot be used now");
+                let causes =
+                    std::iter::successors(Some(&error as &dyn Error), |last| (*last).source());
+                let of_system = causes.filter_map(|cause| cause.downcast_ref::<io::Error>()).last();
+                Some(of_system.map_or("it answers with an error".to_owned(), ToString::to_string))
+            }
+            Ok(_) => None,
+            Err(_) => Some("it does not answer".to_owned()),
+        };
+        *last = Some(OutageCheck { at_ms: now_ms(), cause: cause.clone() });
+        cause
     }
 
     pub(super) fn key(&self) -> Option<&StoreKey> {

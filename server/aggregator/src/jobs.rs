@@ -117,13 +117,29 @@ pub(crate) struct ReportedJob {
     /// Whether the job stands still because the aggregator cannot write.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     store_unavailable: bool,
+    /// Why it cannot use its bucket.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bucket_outage: Option<String>,
 }
 
-async fn report(aggregator: &Aggregator, status: JobStatus) -> Result<ReportedJob, Failure> {
+async fn report(aggregator: &Aggregator, mut status: JobStatus) -> Result<ReportedJob, Failure> {
     let job = Hash::from(status.job);
     let suspended = status.outcome.is_none() && aggregator.is_suspended(&job).await?;
-    let store_unavailable = status.outcome.is_none() && aggregator.guard.is_store_failing();
-    Ok(ReportedJob { status, suspended, store_unavailable })
+    if status.outcome.is_some() {
+        return Ok(ReportedJob {
+            status,
+            suspended,
+            store_unavailable: false,
+            bucket_outage: None,
+        });
+    }
+    let bucket_outage = aggregator.store().blobs().find_outage().await;
+    if bucket_outage.is_some() {
+        // Their uploads arrive, but cannot be stored.
+        status.missing.clear();
+    }
+    let store_unavailable = bucket_outage.is_some() || aggregator.guard.is_store_failing();
+    Ok(ReportedJob { status, suspended, store_unavailable, bucket_outage })
 }
 
 /// Returns the jobs, oldest first. A creator gets only its own.

@@ -160,8 +160,8 @@ mod external {
     use super::*;
 
     #[test]
-    fn metrics_and_doctor_report_a_database_that_is_down() {
-        let (postgres, bucket, mut world) =
+    fn metrics_doctor_and_job_show_name_the_part_that_is_down() {
+        let (postgres, mut bucket, mut world) =
             (Postgres::start(), Bucket::start(), Testbed::new(test_program()));
         let authority = world.serve("a", "authority --name a --store a");
         let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
@@ -185,6 +185,19 @@ mod external {
         );
         postgres.resume();
         wait_until("a working store", || shows("\nquorate_store_up 1"));
+
+        world.write("anna.token", &creator);
+        world.write("sum.toml", include_str!("../../../docs/examples/sum.toml"));
+        let caller = format!("--token anna.token --aggregator {url}");
+        let job = world.run(&format!("job create sum.toml {caller}"));
+        let show = || world.run(&format!("job show {} {caller}", job.trim()));
+        assert!(!show().contains("bucket"));
+        bucket.stop();
+        wait_until("the outage", || show().contains("the aggregator cannot use its bucket: "));
+        let found = world.fail("doctor --store agg");
+        assert!(found.contains("the bucket") && !found.contains("PostgreSQL"), "{found}");
+        bucket.resume();
+        wait_until("the bucket's return", || !show().contains("bucket"));
     }
 
     #[test]
