@@ -563,16 +563,6 @@ def test_banks_and_strategy_must_weight_by_the_same_metric(q, tmp_path):
         run([flower.secure], secure, [default[0], *nodes[1:]])
 
 
-def test_a_run_that_only_evaluates_gives_the_mean_metric(q, tmp_path):
-    start = ArrayRecord({"w": Array(np.zeros(3))})
-    nodes = banks(q, tmp_path, 3)
-    plain = FedAvg(fraction_train=0.0).start(Here(app([]), nodes), start, 1)
-    secure = flower.Secure(FedAvg(fraction_train=0.0), q.aggregator_url)
-    found = secure.start(Here(app([flower.secure]), nodes), start, 1)
-    expected = plain.evaluate_metrics_clientapp[1]["loss"]
-    assert found.evaluate_metrics_clientapp[1]["loss"] == pytest.approx(expected, abs=1e-6)
-
-
 def clip_at_clients(inner):
     return strategies.DifferentialPrivacyClientSideFixedClipping(inner, 0.0, 0.5, 3)
 
@@ -699,3 +689,19 @@ def test_banks_with_protected_stores_get_the_mean(q, tmp_path):
     assert not any(reply.has_error() for reply in grid.send_and_receive(make_requests(q, grid)))
     assert count_weight_means(q) == 1
     assert all((tmp_path / f"{at}.guard").exists() for at in range(3))
+
+
+@pytest.mark.parametrize("fraction_train", [0.0, 1.0])
+@pytest.mark.parametrize("fraction_evaluate", [0.0, 1.0])
+def test_every_allowed_fraction_gives_the_result_of_flower(
+    fraction_train, fraction_evaluate, q, tmp_path
+):
+    def run(wrap, mods):
+        strategy = FedAvg(fraction_train=fraction_train, fraction_evaluate=fraction_evaluate)
+        start = ArrayRecord({"w": Array(np.zeros(3))})
+        result = wrap(strategy).start(Here(app(mods), banks(q, tmp_path, 3)), start, 1)
+        losses = [metrics["loss"] for metrics in result.evaluate_metrics_clientapp.values()]
+        return [*(value for array in result.arrays.values() for value in array.numpy()), *losses]
+
+    found = run(lambda inner: flower.Secure(inner, q.aggregator_url), [flower.secure])
+    assert found == pytest.approx(run(lambda inner: inner, []), abs=1e-5)
