@@ -3,6 +3,7 @@
 use quorate_client::internal::{BankScores, Gain, GainFigures, PairedScores, Verdict};
 use quorate_client::learn::compare::JointAndOwn;
 use serde_json::{Value, json};
+use unicode_width::UnicodeWidthStr as _;
 
 /// Stands for a figure that too few rows support.
 const NO_FIGURE: &str = "-";
@@ -11,7 +12,7 @@ const NO_FIGURE: &str = "-";
 const MOST_DECIMALS: usize = 15;
 
 /// The name of the line for all banks together.
-const ALL: &str = "all";
+pub(crate) const ALL: &str = "all";
 
 const WITHIN_BANKS: &str = "The line `all` ranks all rows in one list, which also rewards a model for knowing each bank's rate. \
     The verdict compares the models within each bank.";
@@ -248,11 +249,12 @@ impl GainTable {
         let mut text = format!("{}:", Self::TITLE);
         for line in lines() {
             for (column, cell) in line.iter().enumerate() {
-                let width = lines().map(|line| line[column].len()).max().unwrap_or(0);
+                let width = lines().map(|line| line[column].width()).max().unwrap_or(0);
+                let padding = " ".repeat(width - cell.width());
                 text += &if column == 0 {
-                    format!("\n{cell:width$}")
+                    format!("\n{cell}{padding}")
                 } else {
-                    format!("  {cell:>width$}")
+                    format!("  {padding}{cell}")
                 };
             }
         }

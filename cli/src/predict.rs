@@ -17,7 +17,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_client::table::{ReadOptions, spreadsheet_text};
 use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
-use quorate_service::warning;
+use quorate_service::{note, warning};
 
 use super::card::NOISY_FIGURES;
 use super::output_file::OutputArg as _;
@@ -36,7 +36,7 @@ pub(super) struct PredictArgs {
     rows: PathBuf,
     /// Tables of the other parties, for a model of `quorate train --identifier` or `--payments`. Every row of the label
     /// holder or the network then gets a line, with a score or a note. Of the flags for alerts and reasons,
-    /// only --alerts applies, and only to payments.
+    /// only --alerts applies.
     #[arg(value_name = "MORE")]
     #[arg(conflicts_with_all = ["id", "precision", "amount", "reasons", "contributions", "features", "add"])]
     partners: Vec<PathBuf>,
@@ -114,13 +114,10 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
         );
     }
     if let Some(model) = JoinedModel::read(&args.model)? {
-        ensure!(
-            args.alerts.is_none(),
-            "a model over several parties' columns has no alerts; remove --alerts"
-        );
         ensure!(args.schema.is_none(), "this model holds its schemas; remove --schema");
         let options = args.table.options();
-        return predict_joined::run(&model, files, &options, &args.limits, || open_output(args));
+        let open = || open_output(args);
+        return predict_joined::run(&model, files, &options, &args.limits, args.alerts, open);
     }
     if let Some(column) = &args.add {
         return add(args, column);
@@ -140,9 +137,9 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     if let Some(class) = schema.positive().filter(|_| are_alerts) {
         match &args.amount {
             Some(amount) => {
-                eprintln!("note: alerts are ranked by the probability of {class:?} times {amount}");
+                note!("alerts are ranked by the probability of {class:?} times {amount}");
             }
-            None => eprintln!("note: alerts are the rows that are most likely {class:?}"),
+            None => note!("alerts are the rows that are most likely {class:?}"),
         }
     }
     let table = &scored.table;
@@ -154,8 +151,8 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     if are_alerts && id.is_none() {
         let column = find_id_column(table, schema)
             .map_or_else(|| "COLUMN".to_owned(), |name| format!("{name:?}"));
-        eprintln!(
-            "note: alerts are identified only by their line; to write an identifier too, add --id {column}"
+        note!(
+            "alerts are identified only by their line; to write an identifier too, add --id {column}"
         );
     }
     let classes = &schema.classes;
@@ -244,8 +241,8 @@ fn score(
 fn read_covers(path: &Path, model: &ModelDocument) -> anyhow::Result<Option<OwnCovers>> {
     let covers = OwnCovers::read_beside(path, model)?;
     if covers.is_none() && model.workload.is_sealed() {
-        eprintln!(
-            "note: the reasons weigh all leaves equally, because {} has no covers for this model; `quorate party --model` \
+        note!(
+            "the reasons weigh all leaves equally, because {} has no covers for this model; `quorate party --model` \
              writes those of your rows",
             OwnCovers::locate(path).display()
         );
@@ -259,6 +256,7 @@ fn find_id_column<'a>(table: &'a Table, schema: &Schema) -> Option<&'a str> {
     let is_id = |at: usize, name: &str| {
         let mut seen = HashSet::new();
         name != schema.target
+            && table.position(name).is_ok()
             && schema.columns.iter().all(|column| column.name != name)
             && (0..table.rows().min(SAMPLE_ROWS))
                 .map(|row| table.text(row, at))
@@ -288,7 +286,7 @@ fn add(args: &PredictArgs, column: &str) -> anyhow::Result<()> {
             );
             let model = ModelDocument::read(&args.model)?;
             if let Some(class) = model.schema()?.positive() {
-                eprintln!("note: column {column:?} holds the probability of {class:?}");
+                note!("column {column:?} holds the probability of {class:?}");
             }
             let ScoredTable { table, scores, .. } = score(args, &model, args.table.options())?;
             (table, scores)
@@ -332,7 +330,7 @@ fn score_with_xgboost(
         } else {
             "the scores use all rounds, as a model from xgboost.train does (`--trees best` uses only those)"
         };
-        eprintln!("note: the model was best after {} rounds; {used}", best + 1);
+        note!("the model was best after {} rounds; {used}", best + 1);
     }
     table.notes().iter().for_each(|note| warning!("{note}"));
     let stored = Table::read_stored(&args.rows, &args.table.options())?;
@@ -366,14 +364,12 @@ fn choose_alerts(
     if let Some(precision) = precision {
         let threshold = precision.find_threshold(model.evaluation())?;
         let (from, threshold) = (threshold.probability, threshold.describe(&model.workload));
-        eprintln!(
-            "note: alerts are the rows with a score of at least {from:.4}. {threshold}{noise}"
-        );
+        note!("alerts are the rows with a score of at least {from:.4}. {threshold}{noise}");
     } else if let (Some(last), None) = (rows.last().map(|row| scored.score(*row)), &args.amount)
         && let Ok(worth) = AlertChoice::Score(last).find_threshold(model.evaluation())
     {
         let worth = worth.describe(&model.workload);
-        eprintln!("note: the lowest of these alerts has a score of {last:.4}. {worth}{noise}");
+        note!("the lowest of these alerts has a score of {last:.4}. {worth}{noise}");
     }
     Ok(rows)
 }

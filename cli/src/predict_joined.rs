@@ -4,7 +4,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{JoinedModel, JoinedScore, KeyRule, read_table};
+use quorate_client::internal::{JoinedModel, JoinedScore, KeyRule, count_alerts, read_table};
+use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::party::DataSource;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, Table, TableOrigin, spreadsheet_text};
@@ -89,15 +90,22 @@ fn read_tables(
     Ok(tables)
 }
 
-/// Writes a line for every row of the label holder, with its score or the reason why it has none.
+/// Writes a line for every row of the label holder, with its score or the reason why it has none. With `alerts`, it
+/// writes only the rows with the highest scores.
 pub(super) fn run(
     model: &JoinedModel,
     files: Vec<&PathBuf>,
     options: &ReadOptions,
     limits: &UnusableLimits,
+    alerts: Option<AlertChoice>,
     open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
 ) -> anyhow::Result<()> {
     let (tables, spec) = (read_tables(model, files, options)?, model.spec());
+    let names = outputs(spec);
+    ensure!(
+        alerts.is_none() || names.len() == 1,
+        "alerts need a target with two classes, or a number; remove --alerts"
+    );
     limits.check_names(|| {
         spec.blocks.iter().flat_map(|block| &block.columns).map(|column| &column.name)
     })?;
@@ -106,7 +114,8 @@ pub(super) fn run(
         limits.enforce(&format!("{owner}: "), &check)?;
         check.unusable_rows.iter().for_each(|(_, what)| warning!("{owner}: {what}"));
     }
-    let (results, table, names) = (model.score(&tables)?, &tables[0], outputs(spec));
+    let results = model.score(&tables)?;
+    let table = &tables[0];
     if let Some(first) = results.iter().find_map(|result| result.note.as_ref()) {
         let count = results.iter().filter(|result| result.note.is_some()).count();
         warning!(
@@ -123,7 +132,14 @@ pub(super) fn run(
     writer.write_record(
         ["line".to_owned()].into_iter().chain(header).chain(last.map(str::to_owned)),
     )?;
-    for (row, JoinedScore { values, note, linear }) in results.iter().enumerate() {
+    let mut rows = Vec::from_iter(0..results.len());
+    if let Some(choice) = alerts {
+        rows.retain(|row| !results[*row].values.is_empty());
+        rows.sort_by(|a, b| results[*b].values[0].total_cmp(&results[*a].values[0]));
+        rows.truncate(count_alerts(choice, results.len()));
+    }
+    for row in rows {
+        let JoinedScore { values, note, linear } = &results[row];
         let mut cells = vec![table.line(row).to_string()];
         cells.extend(places.iter().map(|place| text(table.text(row, *place))));
         cells.extend(

@@ -8,6 +8,7 @@ pub use quorate_models::internal::is_month;
 pub use quorate_models::internal::list_slice_doubts;
 pub use quorate_models::internal::list_table_files;
 pub use quorate_models::internal::use_clipped_steps;
+pub use quorate_models::internal::warn_of_merged_levels;
 pub use quorate_models::internal::{
     AccountMatches, CellRule, ForestSeeds, PaymentFile, PaymentRating, PaymentRules, PaymentScore,
     PaymentsModel, PaymentsRequest, PaymentsSource, PaymentsTraining, RequestedAccounts,

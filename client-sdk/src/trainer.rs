@@ -5,9 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use quorate_models::internal::{
-    FittedBlocks, Remark, RemarkKind, RowBlocks, contribute_blocks, doubt_local_times,
-};
+use quorate_models::internal::{FittedBlocks, Remark, RemarkKind, RowBlocks, contribute_blocks};
 use quorate_protocols::job::{Manifest, Privacy};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
@@ -463,10 +461,9 @@ impl CsvTrainer {
                 (table, copied) = memory.finish_with_copy(table)?;
             }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
-            let zones = doubt_local_times(&table, &schema.columns);
             let fitted = FittedBlocks::of_job(&table, job, self.party.as_str())?;
             let notes = table.notes().iter().chain(&units).chain(&doubts).map(Remark::warning);
-            let mut remarks: Vec<Remark> = notes.chain(fitted.remarks).chain(zones).collect();
+            let mut remarks: Vec<Remark> = notes.chain(fitted.remarks).collect();
             remarks.extend(copied.map(Remark::warning));
             (self.losses, self.unread_column) = (fitted.losses, fitted.unread_column);
             let (unknown, all) = fitted.unknown_classes;

@@ -57,9 +57,9 @@ pub use crate::table::shards::{AnswerVisitor, ShardRunner, wrap_shards};
 pub use crate::table::sketch::{
     LARGE_CHANGE, RowSelection, TableChange, TableSketch, depends_on_order,
 };
-pub use crate::table::time_parts::doubt_local_times;
 pub use crate::table::window::OtherMonths;
 pub use crate::table::words::code_key;
+pub use crate::table::words::warn_of_merged_levels;
 pub use crate::vertical::joined::{JoinedModel, JoinedScore, VerticalPart, hide_people};
 pub use crate::vertical::linear_ending::{LinearEnding, RowScores};
 pub use crate::vertical::linear_part::{LinearPart, OthersScores};

@@ -1,6 +1,7 @@
 //! Warnings and notes about tables, schemas and jobs. Code decides by a remark's kind, and people
 //! read its text.
 
+use quorate_protocols::text::restore_marks;
 use serde::{Deserialize, Serialize};
 
 /// Whether a remark asks its reader to check something.
@@ -31,6 +32,8 @@ pub enum RemarkKind {
     IdentifyingLevels,
     /// Exported models will not recognise a spelling of a level.
     UnexportedSpelling,
+    /// Different texts count as one level or class.
+    MergedLevels,
     /// A word such as `none` counts as a missing value.
     WordForNothing,
     /// Some timestamps cannot be read.
@@ -69,6 +72,8 @@ pub enum RemarkKind {
     RowsAlreadySupplied,
     /// All parties together have too few positive rows for the job's epsilon.
     FewCases,
+    /// One column alone predicts the target.
+    Giveaway,
 
     /// Anything that no code tells apart.
     Other,
@@ -118,7 +123,7 @@ impl Remark {
     #[must_use]
     pub fn warning(text: impl Into<String>) -> Self {
         let (level, kind) = (RemarkLevel::Warning, RemarkKind::Other);
-        Self { level, kind, column: None, text: text.into() }
+        Self { level, kind, column: None, text: restore_marks(&text.into()) }
     }
 
     /// Returns a note of the kind [`RemarkKind::Other`].

@@ -35,7 +35,10 @@ pub(super) fn printable(text: &str) -> String {
 /// A name as a key of a TOML table.
 pub(crate) fn key(name: &str) -> String {
     let bare = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
-    if !name.is_empty() && name.chars().all(bare) { name.to_owned() } else { format!("{name:?}") }
+    if !name.is_empty() && name.chars().all(bare) {
+        return name.to_owned();
+    }
+    quorate_protocols::text::restore_marks(&format!("{name:?}"))
 }
 
 /// The line for a table that writes two classes the other way round.

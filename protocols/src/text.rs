@@ -10,6 +10,37 @@ pub fn listed(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 
+/// Returns a message whose quoted names are as their owner wrote them.
+///
+/// `{:?}` escapes the vowel signs and joiners of many scripts. Control characters and direction marks stay escaped.
+#[doc(hidden)]
+#[must_use]
+pub fn restore_marks(message: &str) -> String {
+    let mut restored = String::with_capacity(message.len());
+    let mut rest = message;
+    while let Some((before, after)) = rest.split_once('\\') {
+        restored.push_str(before);
+        // The second of two backslashes begins no escape.
+        let (shown, skipped) = match after.strip_prefix('\\') {
+            Some(skipped) => ("\\\\".to_owned(), skipped),
+            None => read_mark(after).unwrap_or_else(|| ("\\".to_owned(), after)),
+        };
+        restored.push_str(&shown);
+        rest = skipped;
+    }
+    restored + rest
+}
+
+/// Reads the mark of an escape such as `u{94b}`, and returns it with the text that follows.
+fn read_mark(text: &str) -> Option<(String, &str)> {
+    let (digits, rest) = text.strip_prefix("u{")?.split_once('}')?;
+    let mark = char::from_u32(u32::from_str_radix(digits, 16).ok()?)?;
+    // After a letter, `escape_debug` leaves marks as they are.
+    let is_printable = format!("a{mark}").escape_debug().count() == 2;
+    let is_joiner = matches!(mark, '\u{200c}' | '\u{200d}');
+    (is_printable || is_joiner).then(|| (mark.to_string(), rest))
+}
+
 /// Text without control characters and direction overrides.
 pub struct Clean<'a>(pub &'a str);
 
@@ -42,5 +73,21 @@ impl fmt::Display for Escaped<'_> {
             '\'' => f.write_str("&#39;"),
             c => fmt::Write::write_char(f, c),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quoted_names_keep_their_marks_in_any_script() {
+        for name in ["नहीं", "ไม่ใช่", "كَلَّا", "می\u{200c}شود", "e\u{301}"]
+        {
+            assert_eq!(restore_marks(&format!("no {name:?}.")), format!("no \"{name}\"."));
+        }
+        for name in ["a\u{202e}b", "\u{1b}[2J", "\\u{94b}", "C:\\u{", "\u{200e}"] {
+            assert_eq!(restore_marks(&format!("{name:?}")), format!("{name:?}"));
+        }
     }
 }

@@ -11,7 +11,7 @@ use quorate_client::api::{
     ListedAuthority, ServiceFeatures,
 };
 use quorate_client::internal::{
-    Job, JobDraft, LAST_VERTICAL_EDITION, Remark, Services, to_request,
+    Job, JobDraft, LAST_VERTICAL_EDITION, Remark, Services, to_request, warn_of_merged_levels,
 };
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_file::ModelFile;
@@ -411,6 +411,7 @@ async fn post(
 ) -> anyhow::Result<JobCreated> {
     // Before the schema leaves this machine.
     job.check_values()?;
+    warn_of_merged_levels(job.workload().named_values()).into_iter().for_each(&mut *tell);
     let body = serde_json::to_vec(&to_request(job.clone()))?;
     let names_alignment = job.vertical_edition > 1;
     preflight(client, job, limits_labels, tell).await?;

@@ -8,19 +8,21 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::internal::{
     JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, find_table_fault,
-    identify,
+    identify, join_schema_files,
 };
 use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
 use quorate_client::table::{Table, TableOrigin};
+use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
 
 use super::TrainArgs;
 use super::flags::join_flag;
 use super::remarks::{fold_similar, keep_news, name_tables};
 use super::workspace::Workspace;
+use crate::gains::ALL;
 use crate::remarks::print_remark;
 use crate::rows;
 use crate::schema::{self, InferredSchema, describe_conflict, summarise_conflicts};
@@ -37,7 +39,10 @@ const EDIT_SCHEMAS: &str = "to edit the schemas, write one for each table (`quor
 /// One party of the training.
 #[derive(Clone)]
 pub(super) struct Bank {
+    /// The name of its party, which allows only a few characters.
     pub(super) name: String,
+    /// What tables of results call it.
+    pub(super) title: String,
     /// The table as the user knows it.
     pub(super) label: String,
     pub(super) data: PathBuf,
@@ -49,14 +54,17 @@ pub(super) struct Bank {
 
 /// Returns a bank for each table.
 pub(super) fn list_banks(args: &TrainArgs) -> Vec<Bank> {
-    let bank = |(name, file): (String, &PathBuf)| Bank {
-        name,
+    let names = choose_names(&args.files);
+    let titles = choose_titles(&args.files);
+    let make_bank = |(at, file): (usize, &PathBuf)| Bank {
+        name: names[at].clone(),
+        title: titles[at].clone(),
         label: file.display().to_string(),
         data: file.clone(),
         reading: args.table.words.clone(),
         schema: None,
     };
-    choose_names(&args.files).into_iter().zip(&args.files).map(bank).collect()
+    args.files.iter().enumerate().map(make_bank).collect()
 }
 
 /// Returns the positions of the banks that may have the `target`. A later step reports a table that
@@ -93,7 +101,14 @@ pub(super) async fn prepare(
     };
     let schema = match bank_schemas.as_slice() {
         [only] if !args.schema.is_empty() => only.clone(),
-        files => merge_schemas(files, args.schema.is_empty(), workspace)?,
+        files if args.schema.is_empty() => {
+            let read = |(bank, file): (&Bank, &PathBuf)| {
+                anyhow::Ok((bank.title.clone(), SchemaDocument::read(file)?))
+            };
+            let schemas = banks.iter().zip(files).map(read).collect::<Result<Vec<_>, _>>()?;
+            write_joined(join_schema_files(&schemas), true, workspace)?
+        }
+        files => write_joined(schema::join(files)?, false, workspace)?,
     };
     if args.schema.is_empty() {
         reject_reversed_labels(args, &banks, &bank_schemas).await?;
@@ -127,6 +142,19 @@ fn choose_names(files: &[PathBuf]) -> Vec<String> {
         return stems;
     }
     (1..=files.len()).map(|number| format!("bank-{number}")).collect()
+}
+
+/// Returns the names of the files without their endings, or else their paths, so that each differs from all others.
+fn choose_titles(files: &[PathBuf]) -> Vec<String> {
+    let find_stem = |file: &PathBuf| {
+        let stem = file.file_name()?.to_str()?.split('.').next()?;
+        (!["", ALL].contains(&stem)).then(|| Clean(stem).to_string())
+    };
+    let stems = Vec::from_iter(files.iter().filter_map(find_stem));
+    if BTreeSet::from_iter(&stems).len() == files.len() {
+        return stems;
+    }
+    files.iter().map(|file| Clean(&file.to_string_lossy()).to_string()).collect()
 }
 
 fn check_given_schemas(args: &TrainArgs) -> anyhow::Result<Vec<PathBuf>> {
@@ -176,12 +204,12 @@ async fn infer_schemas(
     Ok(files)
 }
 
-fn merge_schemas(
-    files: &[PathBuf],
+/// Tells what the banks' schemas differ in, and writes the schema of their job.
+fn write_joined(
+    JoinedSchemas { agreed, warnings, notes }: JoinedSchemas,
     are_inferred: bool,
     workspace: &Workspace,
 ) -> anyhow::Result<PathBuf> {
-    let JoinedSchemas { agreed, warnings, notes } = schema::join(files)?;
     let schema = agreed.map_err(|conflicts| {
         let mut lines = vec![summarise_conflicts(&conflicts)];
         lines.extend(warnings.iter().map(|warning| format!("warning: {}", warning.text)));
@@ -255,7 +283,7 @@ async fn split_table(
     for (number, share) in (1..).zip(shares) {
         let (name, label) = (format!("part-{number}"), format!("part {number} of {}", whole.label));
         banks.push(copy_rows(
-            Bank { name, label, ..whole.clone() },
+            Bank { title: name.clone(), name, label, ..whole.clone() },
             &table,
             &share,
             &[],
@@ -319,6 +347,15 @@ mod tests {
             [["a/may.csv", "b/may.csv"], ["Bank Süd.csv", "b.csv"], ["aggregator.csv", "b.csv"]]
         {
             assert_eq!(names(files), ["bank-1", "bank-2"]);
+        }
+    }
+
+    #[test]
+    fn each_line_of_the_table_names_its_file_as_it_is_written() {
+        let titles = |files: [&str; 2]| choose_titles(&files.map(PathBuf::from));
+        assert_eq!(titles(["may/Bank Süd.csv.gz", "銀行.xlsx"]), ["Bank Süd", "銀行"]);
+        for files in [["a/may.csv", "b/may.csv"], ["all.csv", "b.csv"], ["b.1.csv", "b.2.csv"]] {
+            assert_eq!(titles(files), files);
         }
     }
 }

@@ -21,6 +21,7 @@ use quorate_client::internal::{
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
+use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
 use quorate_service::commands::client::service;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
@@ -161,7 +162,7 @@ struct TrainingSummary {
 
 impl TrainingSummary {
     fn tabulate(&self) -> Option<GainTable> {
-        let names = Vec::from_iter(self.banks.iter().map(|bank| bank.name.as_str()));
+        let names = Vec::from_iter(self.banks.iter().map(|bank| bank.title.as_str()));
         let others = [
             OtherModel {
                 heading: "AP by row",
@@ -308,6 +309,7 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
         return Box::pin(vertical::train(args, workspace)).await;
     }
     let (banks, schema) = banks::prepare(args, workspace).await?;
+    let zoned_times = SchemaDocument::read(&schema)?.list_zoned_times();
     let schemas = TrainingSchemas::Shared(schema, u32::try_from(banks.len())?);
     let flags = args.training.clone();
     let mut job = LocalJob::create(workspace, "Training", schemas, flags, &mut warn).await?;
@@ -341,7 +343,13 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
         contributions,
     });
     write(&args.locate_report(), dossier.to_html().as_bytes())?;
-    write(&args.out, &std::fs::read(&results[0].model)?)?;
+    let mut content = std::fs::read(&results[0].model)?;
+    if !zoned_times.is_empty() {
+        let mut keys: serde_json::Value = serde_json::from_slice(&content)?;
+        keys["zoned_times"] = json!(zoned_times);
+        content = keys.to_string().into_bytes();
+    }
+    write(&args.out, &content)?;
     let written = covers.map_or(Ok(()), |covers| covers.write_beside(&args.out));
     written.with_context(|| format!("cannot write {}", OwnCovers::locate(&args.out).display()))?;
     Ok(summary)

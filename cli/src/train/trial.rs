@@ -13,8 +13,10 @@ use quorate_protocols::job::Manifest;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, name_table, tell_remarks};
+use super::remarks::fold_similar;
 use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary};
 use crate::gains::Gains;
+use crate::remarks::print_remark;
 
 /// Rows of the rarer class below which even a model without noise is mostly chance.
 const FEW_CASES: usize = 50;
@@ -47,6 +49,7 @@ pub(super) async fn prepare(
         Err(error) => return Ok(skip(&error)),
     };
     tell_remarks(banks, doubts);
+    fold_similar(trial.warn_of_giveaways()).into_iter().for_each(print_remark);
     let rows: usize = trial.banks.iter().map(|bank| bank.counts.0).sum();
     let cases: Option<usize> = trial.banks.iter().map(|bank| bank.counts.1).sum();
     let model = trial.describe_model();

@@ -10,6 +10,7 @@ use quorate_client::party::PartyError;
 use quorate_client::transport::CallError;
 use quorate_client::vectors::EngineError;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::text::restore_marks;
 
 create_exception!(
     quorate_client,
@@ -51,7 +52,7 @@ create_exception!(quorate_client, Unreachable, Error, "A service could not be re
 
 /// An error of type `T` with a code.
 fn coded<T: PyTypeInfo>(py: Python<'_>, code: &str, text: String) -> PyErr {
-    let error = PyErr::from_type(T::type_object(py), text);
+    let error = PyErr::from_type(T::type_object(py), restore_marks(&text));
     // Nothing keeps an attribute from an exception.
     let _ = error.value(py).setattr("code", code);
     error
@@ -61,7 +62,7 @@ fn coded<T: PyTypeInfo>(py: Python<'_>, code: &str, text: String) -> PyErr {
 pub(crate) fn warn(py: Python<'_>, warnings: Vec<String>) -> PyResult<()> {
     let kind = py.get_type::<PyUserWarning>();
     warnings.into_iter().try_for_each(|warning| {
-        let text = CString::new(warning.replace('\0', " ")).unwrap_or_default();
+        let text = CString::new(restore_marks(&warning).replace('\0', " ")).unwrap_or_default();
         PyErr::warn(py, &kind, &text, 2)
     })
 }

@@ -199,6 +199,7 @@ pub(crate) fn settle_sealing(
         // The aggregator reports the fault.
         return Ok((request, None));
     };
+    crate::errors::warn(py, draft.warn_of_merged_levels())?;
     if let Some((trees, written)) = draft.trees_mut().zip(written) {
         trees.keep_only(&written);
         trees.prefers_rules = prefers_rules;

@@ -13,8 +13,10 @@ use super::resolved::{Job, reject};
 use super::tables::{PrivacyTable, ThresholdTable};
 use super::trees_draft::TreesDraft;
 use crate::legacy::carried::{CarriedByScheme, split_scheme, unpack_workload};
+use crate::remark::into_texts;
 use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
+use crate::table::words::warn_of_merged_levels;
 
 /// The `format` with today's defaults.
 pub(crate) const CURRENT_FORMAT: u32 = 2;
@@ -230,6 +232,13 @@ impl JobDraft {
             TargetKind::Classes(classes) => Some(classes),
             TargetKind::Real { .. } => None,
         })
+    }
+
+    /// Returns a warning for each column whose listed levels or classes no table can keep apart.
+    #[must_use]
+    pub fn warn_of_merged_levels(&self) -> Vec<String> {
+        let Ok(job) = self.clone().into_job() else { return Vec::new() };
+        into_texts(warn_of_merged_levels(job.workload.named_values()))
     }
 
     /// Returns the job without the effect of the keys that a [`JobSpec`](super::JobSpec) lacks.

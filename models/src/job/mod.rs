@@ -18,6 +18,7 @@ pub(crate) mod resolve;
 pub(crate) mod resolved;
 mod scaling;
 mod sealing;
+mod skew;
 pub(crate) mod spec;
 mod status;
 mod tables;

@@ -24,6 +24,9 @@ pub(crate) const LEAST_ROWS: usize = 10;
 /// Times the odds of a case in a party's own rows from which the odds that the joint model expects are doubtful.
 const MOST_TIMES_OWN: f64 = 5.0;
 
+/// Expected share of cases below which the parties' rates just differ. A party with swapped classes adds its share of the rows.
+const LEAST_SWAPPED_SHARE: f64 = 0.05;
+
 /// How good a model is on some rows.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ModelQuality {
@@ -202,11 +205,12 @@ pub fn doubt_joint_labels(
     let expected = chances.iter().filter_map(|own| own.get(1)).sum::<f64>() / rows;
     let own = cases as f64 / rows;
     let odds = |share: f64| share / (1.0 - share).max(f64::EPSILON);
-    Ok((odds(expected) > MOST_TIMES_OWN * odds(own)).then(|| {
+    let is_doubtful = expected > LEAST_SWAPPED_SHARE && odds(expected) > MOST_TIMES_OWN * odds(own);
+    Ok(is_doubtful.then(|| {
         let (target, class) = (&schema.target, &schema.classes[1]);
         format!(
-            "column {target}: {} % of our rows are of class {class:?}, and the joint model expects {} %. Another \
-             party may have swapped the two classes in its table, which makes the model wrong for everybody. Only \
+            "column {target}: {} % of our rows are of class {class:?}, and the joint model expects {} %. The parties' rates \
+             may differ, or another party may have swapped the two classes in its table, which makes the model wrong for everybody. Only \
              that party's log shows the fault. Ask every party to search its log for {target:?}, then train again",
             figure(100.0 * own),
             figure(100.0 * expected)

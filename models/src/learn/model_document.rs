@@ -1,6 +1,7 @@
 //! A model with its provenance: what the commands write into a model's file.
 
 use core::ops::{Deref, DerefMut};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use quorate_protocols::job::Manifest;
@@ -48,6 +49,10 @@ pub struct Provenance {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub class_rows: Option<[u64; 2]>,
+    /// Whether the times behind each derived column had a zone, if `quorate train` has seen all tables.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub zoned_times: BTreeMap<String, bool>,
     /// The joint model, if one party has adapted it to its own table.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -332,7 +332,8 @@ fn categories_missing_values_and_bad_targets() {
     assert!(message("x,t\n1,1\n2,\n").contains("line 3, column t: an empty cell is not a value"));
     assert!(message("x,t\n1,1\n2,1\n").contains("1 distinct"));
     assert!(message("x,y\n1,1\n").contains("no column \"t\"; the columns are x, y"));
-    assert!(message("x,x,t\n1,1,1\n").contains("appears twice"));
+    assert!(message("x,x,t\n1,1,1\n2,2,0\n").contains("appears twice"));
+    assert!(message("x,t,t\n1,1,1\n").contains("appears twice"));
     assert!(message("id,fold,t\n1,1,1\n2,2,0\n").contains("no column can serve"));
     assert!(message("x,t\n").contains("no rows"));
     assert!(message("x,t\n1,1,1\n").contains("line 1 has no name for column 3"));

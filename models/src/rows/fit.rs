@@ -34,6 +34,7 @@ use super::units::doubt_reaches;
 use crate::error::LearnError;
 use crate::remark::{Remark, into_texts};
 use crate::table::Table;
+use crate::table::words::warn_of_merged_levels;
 
 /// What a job takes of a table, and what its owner should know of it.
 pub struct Fitted {
@@ -196,7 +197,8 @@ fn list_remarks(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> 
     notes.dedup();
     notes.extend(summary.first_fault.as_ref().map(|first| left_out(all - counted, all, first)));
     let mut remarks: Vec<Remark> = notes.into_iter().map(Remark::warning).collect();
-    remarks.extend(doubt_reaches(schema, summary.reaches.clone(), counted));
+    remarks.extend(doubt_reaches(schema, summary.reaches.clone()));
+    remarks.extend(warn_of_merged_levels(workload.named_values()));
     if WorkloadKind::from(workload) != WorkloadKind::Stats {
         remarks.extend(doubt_labels(schema, summary.classes));
     }

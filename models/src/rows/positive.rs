@@ -150,7 +150,9 @@ pub(crate) fn doubt_labels(schema: &Schema, [others, cases]: [u64; 2]) -> Option
         return Some(Remark::of_column(RemarkKind::NoPositiveRows, target, &what));
     }
     let share = cases as f64 / (others + cases).max(1) as f64;
-    (share > MOST_ROWS).then(|| {
+    // A small table passes the limit by chance, so three standard errors are allowed.
+    let chance = 3.0 * (MOST_ROWS * (1.0 - MOST_ROWS) / (others + cases).max(1) as f64).sqrt();
+    (share > MOST_ROWS + chance).then(|| {
         let what = format!(
             "{} % of the rows are of class {class:?}, which is the positive class. If your table \
              has the classes swapped, add this line to your schema file, replacing any line with \

@@ -10,6 +10,7 @@ use super::data::{
     ColumnReader, Dataset, NOT_COUNTED, UnusableValues, no_class, nothing, real_label,
 };
 use super::roles::keep_role_columns;
+use super::units::Reach;
 use crate::cores::map_on_cores;
 use crate::error::LearnError;
 use crate::scratch::{Piece, Scratch};
@@ -42,8 +43,8 @@ pub(crate) struct ReadSummary {
     pub(super) classes: [u64; 2],
     /// Rows whose target is neither missing nor a class.
     pub(super) unknown_classes: usize,
-    /// The largest magnitude in each numeric column.
-    pub(super) reaches: Vec<f64>,
+    /// One for each numeric column.
+    pub(super) reaches: Vec<Reach>,
     /// What the job has no place for in the rows that count, column by column.
     pub(super) losses: Vec<ColumnLoss>,
     /// Why the first row does not count, if any does not.
@@ -65,8 +66,8 @@ impl ReadSummary {
         self.counted += other.counted;
         self.classes = [0, 1].map(|class| self.classes[class] + other.classes[class]);
         self.unknown_classes += other.unknown_classes;
-        self.reaches.resize(other.reaches.len(), 0.0);
-        self.reaches.iter_mut().zip(other.reaches).for_each(|(all, own)| *all = all.max(own));
+        self.reaches.resize(other.reaches.len(), Reach::default());
+        self.reaches.iter_mut().zip(other.reaches).for_each(|(all, shard)| all.merge(shard));
         self.losses.resize_with(other.losses.len(), ColumnLoss::default);
         for (all, own) in self.losses.iter_mut().zip(other.losses) {
             *all =
@@ -98,7 +99,7 @@ struct ColumnRead {
     levels: Vec<Piece>,
     /// The numbers of a column with a role.
     role_values: Vec<f64>,
-    reach: f64,
+    reach: Reach,
     loss: Option<UnusableValues>,
     unread: Option<LearnError>,
 }
@@ -284,9 +285,7 @@ fn read_column(
         {
             let fill = |u: &f64| select_unpredictable(u.is_nan(), missing, *u).to_le_bytes();
             let mark = |u: &f64| u32::from(!u.is_nan()).to_le_bytes();
-            read.reach = values
-                .iter()
-                .fold(read.reach, |reach, u| if u.abs() > reach { u.abs() } else { reach });
+            values.iter().for_each(|u| read.reach.add(*u));
             read.numbers
                 .push(scratch.store(Vec::from_iter(values.iter().map(fill)).into_flattened()));
             read.levels.extend(
@@ -305,7 +304,7 @@ fn read_column(
             }
             if let Some(number) = number {
                 numbers.push(number.to_le_bytes());
-                read.reach = read.reach.max(number.abs());
+                read.reach.add(number);
                 read.role_values.extend(has_role.then_some(number));
             }
             levels.extend(level.map(u32::to_le_bytes));

@@ -2,6 +2,7 @@
 //! Numbers that are too large show anyway, because they are clipped.
 
 use quorate_protocols::workload::{ColumnPart, Schema};
+use serde::{Deserialize, Serialize};
 
 use super::data::Dataset;
 use super::data::UnusableValues;
@@ -14,24 +15,43 @@ pub const MOST_LOST: f64 = 0.5;
 /// Levels up to which spellings are compared. Among more, every party has some of its own.
 pub(crate) const FEW_LEVELS: usize = 24;
 
-/// Fewer rows may all be small by chance.
+/// Fewer numbers may all be small by chance.
 pub(crate) const LEAST_ROWS: usize = 100;
 /// Share of the declared range that the largest number of so many rows reaches, unless the unit is another one. The range is the
 /// power of two above the largest number that the parties had.
 const LEAST_REACH: f64 = 0.01;
 
-/// Returns the largest magnitude in each numeric column.
-pub(crate) fn find_reaches(data: &Dataset) -> Vec<f64> {
-    let mut reaches = vec![0f64; data.numeric.len() / data.rows.max(1)];
+/// How far the numbers of a column reach, as a share of its range.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct Reach {
+    largest: f64,
+    /// Rows with a number other than 0.
+    rows: usize,
+}
+
+impl Reach {
+    /// Adds a number. A missing one, which is NaN, does not count.
+    pub(crate) fn add(&mut self, u: f64) {
+        self.merge(Self { largest: u.abs(), rows: usize::from(u.abs() > 0.0) });
+    }
+
+    pub(crate) fn merge(&mut self, other: Self) {
+        self.largest = self.largest.max(other.largest);
+        self.rows += other.rows;
+    }
+}
+
+/// Returns the reach of each numeric column.
+pub(crate) fn find_reaches(data: &Dataset) -> Vec<Reach> {
+    let mut reaches = vec![Reach::default(); data.numeric.len() / data.rows.max(1)];
     for row in data.numeric.chunks_exact(reaches.len().max(1)) {
-        // A missing number is none.
-        reaches.iter_mut().zip(row).for_each(|(most, u)| *most = most.max(u.abs()));
+        reaches.iter_mut().zip(row).for_each(|(reach, u)| reach.add(*u));
     }
     reaches
 }
 
-/// Returns a remark for each such column of `rows` rows, given its `reaches`.
-pub(crate) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> Vec<Remark> {
+/// Returns a remark for each such column, given its `reaches`.
+pub(crate) fn doubt_reaches(schema: &Schema, reaches: Vec<Reach>) -> Vec<Remark> {
     let parts = schema.columns.iter().flat_map(|column| {
         column.kind.parts().map(move |part| (&column.name, part)).collect::<Vec<_>>()
     });
@@ -40,12 +60,9 @@ pub(crate) fn doubt_reaches(schema: &Schema, reaches: Vec<f64>, rows: usize) -> 
         ColumnPart::Levels(_) => None,
     });
     let numbers: Vec<(&String, f64)> = numbers.collect();
-    if rows < LEAST_ROWS {
-        return Vec::new();
-    }
-    let small = numbers.iter().zip(reaches).filter(|((_, offset), most)| {
+    let small = numbers.iter().zip(reaches).filter(|((_, offset), reach)| {
         // Around another middle, small numbers are beyond the range.
-        *offset == 0.0 && *most > 0.0 && *most < LEAST_REACH
+        *offset == 0.0 && reach.rows >= LEAST_ROWS && reach.largest < LEAST_REACH
     });
     let what = "all numbers are below a hundredth of the largest values that the model expects. If \
                 your file uses a different unit, declare it in your schema file (`units`)";
@@ -85,7 +102,7 @@ mod tests {
             let text = format!("amount,share,late\n{}", (0..rows).map(line).collect::<String>());
             let table = Table::parse(text.as_bytes()).unwrap();
             let data = Dataset::new(&table, &schema, &(0..rows).collect::<Vec<_>>()).unwrap();
-            crate::remark::into_texts(doubt_reaches(&schema, find_reaches(&data), data.count()))
+            crate::remark::into_texts(doubt_reaches(&schema, find_reaches(&data)))
         };
         assert!(doubts(1.0, 200).is_empty() && doubts(0.05, 200).is_empty());
         assert!(doubts(0.001, 200)[0].starts_with("column amount:"));

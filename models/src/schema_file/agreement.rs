@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_protocols::internal::{ColumnTraits, round_range};
+use quorate_protocols::internal::{Clock, ColumnTraits, round_range};
 use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, MAX_LEVELS, Missing, Quantity, Schema,
 };
@@ -61,6 +61,17 @@ impl CommonColumn<'_> {
         self.own.iter().any(|own| own.party == party)
     }
 
+    fn join_traits(&self) -> ColumnTraits {
+        let all_traits = || self.own.iter().map(|party| party.traits);
+        let first_clock = all_traits().next().and_then(|traits| traits.clock);
+        ColumnTraits {
+            starts_at_0: all_traits().all(|traits| traits.starts_at_0),
+            ends_at_0: all_traits().all(|traits| traits.ends_at_0),
+            typical: self.find_typical_size(),
+            clock: first_clock.filter(|_| all_traits().all(|traits| traits.clock == first_clock)),
+        }
+    }
+
     /// Returns the median of the parties' typical sizes, if at least half of the parties state one.
     fn find_typical_size(&self) -> Option<f64> {
         let mut sizes = Vec::from_iter(self.own.iter().filter_map(|party| party.traits.typical));
@@ -107,14 +118,30 @@ impl SchemaDocument {
         inputs.filter_map(|(column, traits)| Some((column.name, traits.typical?))).collect()
     }
 
+    /// Returns whether the times behind each derived input have a zone, as far as the file says.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn list_zoned_times(&self) -> BTreeMap<String, bool> {
+        let inputs = self.adapt_inputs().into_iter();
+        inputs
+            .filter_map(|(column, traits)| Some((column.name, traits.clock? == Clock::Zoned)))
+            .collect()
+    }
+
     /// Returns the inputs with the job's names, levels and units.
-    pub(super) fn adapt_inputs(&self) -> Vec<(Column, ColumnTraits)> {
+    pub(crate) fn adapt_inputs(&self) -> Vec<(Column, ColumnTraits)> {
         let inputs = self.file.adapt_columns().filter(|(_, column)| column.role().is_none());
         let with_traits = |(own, column): (&str, Column)| {
             let mut traits = self.traits.get(own).copied().unwrap_or_default();
             let unit = self.file.unit(&column.name).unwrap_or(1.0);
             traits.typical = traits.typical.map(|size| size * unit.abs());
-            traits.starts_at_0 &= unit > 0.0;
+            let source = TimePart::split(&column.name).map(|(source, _)| name_key(source));
+            if self.zones.keys().any(|zoned| Some(name_key(zoned)) == source) {
+                traits.clock = Some(Clock::Zoned);
+            }
+            if unit < 0.0 {
+                std::mem::swap(&mut traits.starts_at_0, &mut traits.ends_at_0);
+            }
             (column, traits)
         };
         inputs.map(with_traits).collect()
@@ -254,10 +281,7 @@ impl SchemaJoin<'_> {
         for column in usual {
             let Some(column) = self.complete(column, &mut lone, &mut renamed) else { continue };
             let Some(kind) = self.kind(&column) else { continue };
-            let starts_at_0 = column.own.iter().all(|own| own.traits.starts_at_0);
-            let typical = column.find_typical_size();
-            traits
-                .insert(column.name.to_owned(), ColumnTraits { starts_at_0, typical, clock: None });
+            traits.insert(column.name.to_owned(), column.join_traits());
             joined.push(Column { name: column.name.to_owned(), kind });
         }
         for column in others.into_iter().filter(|column| !renamed.contains(column.name)) {
@@ -291,23 +315,36 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Warns of the texts of a column that a single party has: they may be other words for those of
-    /// the others.
-    pub(super) fn only_there(&mut self, column: &str, own: &[(usize, &[String])]) {
-        for (party, texts) in own {
-            let others = own.iter().filter(|(other, _)| other != party);
-            let others: BTreeSet<String> = others.flat_map(|(_, texts)| keys(texts)).collect();
-            let lone: Vec<String> =
-                texts.iter().filter(|text| !others.contains(&meaning(text))).cloned().collect();
-            if !lone.is_empty() && !others.is_empty() {
-                let (name, texts) = (self.names[*party], shown(&lone));
-                let what = format!(
-                    "only {name} has {texts}. If the other parties use a different name for the \
-                     same value, add a line values.{} = {{ ... }} to {name}.toml",
-                    key(column)
-                );
-                self.warnings.push(Remark::of_column(RemarkKind::LoneValues, column, &what));
+    /// Warns of each party that alone lists some texts of a column, and alone lacks others: these may be two names for one value.
+    ///
+    /// Either fact by itself is usual, because a file lists no rare value.
+    pub(super) fn doubt_lone_texts(&mut self, column: &str, lists: &[(usize, &[String])]) {
+        let mut listers = BTreeMap::<String, usize>::new();
+        for key in lists.iter().flat_map(|(_, texts)| keys(texts)) {
+            *listers.entry(key).or_default() += 1;
+        }
+        let count_listers = |text: &String| listers.get(&meaning(text)).copied().unwrap_or(0);
+        for (party, texts) in lists {
+            let Some((_, other)) = lists.iter().find(|(other, _)| other != party) else { return };
+            let known = keys(texts);
+            let is_lacking = |text: &&String| {
+                count_listers(text) == lists.len() - 1 && !known.contains(&meaning(text))
+            };
+            let lacking = Vec::from_iter(other.iter().filter(is_lacking).cloned());
+            let lone =
+                Vec::from_iter(texts.iter().filter(|text| count_listers(text) == 1).cloned());
+            if lone.is_empty() || lacking.is_empty() {
+                continue;
             }
+            let name = self.names[*party];
+            let what = format!(
+                "only {name} lists {}, and only {name} does not list {}. Unless these values are rare, they may be other names \
+                 for each other; if so, add a line values.{} = {{ ... }} to {name}.toml",
+                shown(&lone),
+                shown(&lacking),
+                key(column)
+            );
+            self.warnings.push(Remark::of_column(RemarkKind::LoneValues, column, &what));
         }
     }
 
@@ -435,9 +472,17 @@ impl SchemaJoin<'_> {
         // Each level with the number of parties that list it, and its place in the first one's
         // list.
         let mut all: BTreeMap<String, (&String, usize, usize)> = BTreeMap::new();
+        // Spellings that one party lists side by side are different levels.
+        let mut listed_apart = BTreeSet::new();
+        for (_, levels) in &own {
+            let mut seen = BTreeSet::new();
+            let meanings = levels.iter().map(|level| meaning(level));
+            listed_apart.extend(meanings.filter(|key| !seen.insert(key.clone())));
+        }
         for (_, levels) in &own {
             for (place, level) in levels.iter().enumerate() {
-                all.entry(meaning(level)).or_insert((level, 0, place)).1 += 1;
+                let key = Some(meaning(level)).filter(|key| !listed_apart.contains(key));
+                all.entry(key.unwrap_or_else(|| level.clone())).or_insert((level, 0, place)).1 += 1;
             }
         }
         let (name, count) = (column.name, all.len());
@@ -447,7 +492,7 @@ impl SchemaJoin<'_> {
             return None;
         }
         if !self.doubt_spellings(name, &own) && count <= FEW_LEVELS {
-            self.only_there(name, &own);
+            self.doubt_lone_texts(name, &own);
         }
         let mut all: Vec<_> = all.into_values().collect();
         if count > MAX_LEVELS {
@@ -474,10 +519,13 @@ impl SchemaJoin<'_> {
             return false;
         };
         let (known, warnings) = (keys(usual), self.warnings.len());
+        // If no two of several parties agree, each has its own regions or branches.
+        let is_usual =
+            own.len() == 2 || own.iter().filter(|(_, levels)| keys(levels) == known).count() > 1;
         for (party, levels) in own {
             if keys(levels).is_disjoint(&known)
                 && !self.files[*party].1.file.has_values(column)
-                && may_be_other_words(levels, usual)
+                && may_be_other_words(levels, usual, is_usual)
             {
                 let what = format!(
                     "its values are {} in this file, but {} in other files. All are kept, but they may be other names for the \
@@ -544,12 +592,12 @@ impl SchemaJoin<'_> {
 }
 
 /// Whether the levels of a party may be other words for those of the others, of which it has none:
-/// they are as many, and few, or most are short for one of them. Others are regions, branches and
+/// they are as many, and few, and the others' set `is_usual`; or most are short for one of them. Others are regions, branches and
 /// the like, of which each party has its own.
-fn may_be_other_words(own: &[String], others: &[String]) -> bool {
+fn may_be_other_words(own: &[String], others: &[String], is_usual: bool) -> bool {
     let is_few = (2..=MOST_TRANSLATED).contains(&own.len()) && own.len() == others.len();
     let paired = || own.iter().filter(|text| counterpart(text, own, others).is_some()).count();
-    is_few || (2..=FEW_LEVELS).contains(&own.len()) && paired() * 2 > own.len()
+    is_few && is_usual || (2..=FEW_LEVELS).contains(&own.len()) && paired() * 2 > own.len()
 }
 
 /// The one text of the job that is short for an own text or the other way round, if no other pair

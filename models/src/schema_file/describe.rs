@@ -107,7 +107,7 @@ pub fn infer_schema_file(
     for column in &file.columns {
         let mut traits = find_traits(table, column)?;
         if is_vertical {
-            traits = ColumnTraits { starts_at_0: traits.starts_at_0, ..ColumnTraits::default() };
+            traits = ColumnTraits { typical: None, clock: None, ..traits };
         }
         document.traits.insert(column.name.clone(), traits);
     }
@@ -158,16 +158,19 @@ fn is_hardly_negative(values: &[f64]) -> bool {
 
 fn find_traits(table: &Table, column: &Column) -> Result<ColumnTraits, LearnError> {
     let (position, part) = table.locate(&column.name)?;
-    if part.is_some() {
+    if part.is_some() && table.has_dates(position) {
         let is_local = table.count_local_times(position) >= SENT_LEVEL_ROWS;
         let clock = Some(if is_local { Clock::Local } else { Clock::Zoned });
         return Ok(ColumnTraits { clock, ..ColumnTraits::default() });
     }
-    if !matches!(column.kind, ColumnKind::Numeric { .. } | ColumnKind::Measure { .. }) {
+    let is_number = matches!(column.kind, ColumnKind::Numeric { .. } | ColumnKind::Measure { .. });
+    if !is_number || part.is_some() {
         return Ok(ColumnTraits::default());
     }
     let mut values = list_numbers(table, &table.numbers(position)?);
     let starts_at_0 = is_hardly_negative(&values);
+    let opposites = Vec::from_iter(values.iter().map(|value| -value));
+    let ends_at_0 = !starts_at_0 && is_hardly_negative(&opposites);
     values.retain(|value| *value != 0.0);
     values.iter_mut().for_each(|value| *value = value.abs());
     // A median that chance can move far would pass for another unit.
@@ -177,7 +180,7 @@ fn find_traits(table: &Table, column: &Column) -> Result<ColumnTraits, LearnErro
         let median = values.select_nth_unstable_by(middle, f64::total_cmp).1;
         format!("{median:.0e}").parse().ok().filter(|size: &f64| size.is_normal())
     });
-    Ok(ColumnTraits { starts_at_0, typical: typical.flatten(), clock: None })
+    Ok(ColumnTraits { starts_at_0, ends_at_0, typical: typical.flatten(), clock: None })
 }
 
 /// Returns the values that lie three standard errors below and above the median, unless there are few.

@@ -346,8 +346,7 @@ fn write_ends([min, max]: [f64; 2]) -> String {
 }
 
 fn write_kind(kind: &ColumnKind, traits: ColumnTraits) -> String {
-    let range = |offset: f64, scale_log2| match find_ends((offset, scale_log2), traits.starts_at_0)
-    {
+    let range = |offset: f64, scale_log2| match find_ends((offset, scale_log2), traits) {
         Some(ends) => write_ends(ends),
         None => format!("offset = {offset:?}, scale_log2 = {scale_log2}"),
     };

@@ -14,7 +14,6 @@ pub(crate) mod reading;
 mod released;
 mod renames;
 mod scales;
-mod skew;
 mod target;
 mod weight;
 
@@ -163,8 +162,10 @@ impl PartySchema {
         identifiers: &[String],
         hints: &Hints,
     ) -> ReadOptions {
+        // Read as numbers, `1.1` and `1.10` would merge unnoticed.
+        let options = options.keeping(&hints.categorical);
         if identifiers.is_empty() {
-            return options;
+            return options.keeping(&Vec::from_iter(target.map(str::to_owned)));
         }
         let ignored = hints.ignored.iter().map(String::as_str);
         let options = options.keeping(identifiers).isolating(ignored.chain(target));

@@ -67,22 +67,24 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Warns of the parties that have negative numbers, unless most do. Then it warns of the others.
+    /// Warns of the parties whose numbers are negative while the others' are positive, or the other way round.
+    ///
+    /// A few negative numbers more or less are chance, so columns with both signs do not count.
     pub(super) fn compare_signs(&mut self, column: &CommonColumn<'_>) {
-        let is_open = |own: &&PartyColumn<'_>| {
-            let is_centred = matches!(
-                own.kind,
-                ColumnKind::Numeric { offset: 0.0, .. } | ColumnKind::Measure { offset: 0.0, .. }
-            );
-            is_centred
-                && own.traits.typical.is_some()
-                && self.files[own.party].1.file.unit(column.name).is_none()
+        let is_open = |party: &&PartyColumn<'_>| {
+            party.traits.typical.is_some()
+                && self.files[party.party].1.file.unit(column.name).is_none()
         };
-        let (unsigned, signed): (Vec<&PartyColumn<'_>>, Vec<_>) =
-            column.own.iter().filter(is_open).partition(|own| own.traits.starts_at_0);
-        let (odd, what) = match signed.len() <= unsigned.len() {
-            true => (signed, "it has negative numbers in this file, but not in the other files"),
-            false => (unsigned, "it has negative numbers in the other files, but not in this file"),
+        let open = || column.own.iter().filter(is_open);
+        let positive = Vec::from_iter(open().filter(|party| party.traits.starts_at_0));
+        let negative = Vec::from_iter(open().filter(|party| party.traits.ends_at_0));
+        let (odd, what) = match negative.len() <= positive.len() {
+            true => {
+                (negative, "its numbers are negative in this file, but positive in other files")
+            }
+            false => {
+                (positive, "its numbers are positive in this file, but negative in other files")
+            }
         };
         let line = format!("units.{} = -1  # or 1, if the signs mean the same", key(column.name));
         for own in odd {
@@ -96,15 +98,9 @@ impl SchemaJoin<'_> {
         let mut seen = BTreeSet::new();
         for column in columns {
             let Some((source, _)) = TimePart::split(column.name) else { continue };
-            let is_declared = |party: usize| {
-                self.files[party].1.zones.keys().any(|own| name_key(own) == name_key(source))
-            };
-            let known = column
-                .own
-                .iter()
-                .filter(|own| own.traits.clock.is_some() || is_declared(own.party));
-            let (local, zoned): (Vec<&PartyColumn<'_>>, Vec<_>) = known
-                .partition(|own| own.traits.clock == Some(Clock::Local) && !is_declared(own.party));
+            let known = column.own.iter().filter(|party| party.traits.clock.is_some());
+            let (local, zoned): (Vec<&PartyColumn<'_>>, Vec<_>) =
+                known.partition(|party| party.traits.clock == Some(Clock::Local));
             if zoned.is_empty() || !seen.insert(source) {
                 continue;
             }

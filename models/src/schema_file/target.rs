@@ -115,7 +115,7 @@ impl SchemaJoin<'_> {
         classes.sort_by(|a, b| natural_order(a, b));
         if classes.len() > 2 && self.conflicts.is_empty() {
             let own = files.iter().map(|file| file.classes.as_slice());
-            self.only_there(target, &own.enumerate().collect::<Vec<_>>());
+            self.doubt_lone_texts(target, &own.enumerate().collect::<Vec<_>>());
         }
         if self.conflicts.iter().all(|conflict| conflict.column != target) {
             self.positive(target, &mut classes, files);

@@ -268,7 +268,10 @@ fn values_that_one_party_has_alone_are_joined_and_noted() {
     let levels = ["AT", "CH", "DE", "FR", "IT"].map(str::to_owned).into();
     assert_eq!(agreed.schema.columns[1].kind, ColumnKind::Category { levels });
     assert!(
-        agreed.notes.iter().any(|note| note.contains("only c has legit")),
+        agreed
+            .notes
+            .iter()
+            .any(|note| note.contains("only c lists legit, and only c does not list ok")),
         "{:?}",
         agreed.notes
     );

@@ -6,11 +6,12 @@ use quorate_protocols::workload::{Column, ColumnKind, ColumnPart, Quantity, Sche
 
 use super::scoring::OTHERWISE;
 use crate::error::LearnError;
-use crate::remark::Remark;
+use crate::remark::{Remark, into_texts};
 use crate::rows::data::{ColumnReader, UnusableValues};
-use crate::rows::units::{doubt_reaches, is_mostly_lost};
+use crate::rows::units::{Reach, doubt_reaches, is_mostly_lost};
 use crate::schema_file::SchemaDocument;
 use crate::table::Table;
+use crate::table::words::warn_of_merged_levels;
 
 /// Rows among which a column is constant by chance in under 5 % of the files, if 1 % of its values differ from the rest.
 const CONSTANT_ROWS: usize = 300;
@@ -31,19 +32,21 @@ pub struct InputCheck {
 }
 
 impl InputCheck {
-    /// Judges the `losses` of a table, and the greatest magnitude in each of its numeric columns.
+    /// Judges the `losses` of a table, and the reach of each of its numeric columns.
     pub(crate) fn new(
         table: &Table,
         schema: &Schema,
         losses: Vec<UnusableValues>,
-        reaches: Vec<f64>,
+        reaches: Vec<Reach>,
     ) -> Self {
         let mut warnings = Vec::from_iter(losses.iter().map(ToString::to_string));
         let lost = losses.iter().filter(|loss| is_mostly_lost(Some(schema), loss) && loss.rows > 1);
         warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));
-        let doubts = doubt_reaches(schema, reaches, table.rows());
+        let doubts = doubt_reaches(schema, reaches);
         warnings.extend(doubts.iter().map(|doubt| doubt.text.clone()));
-        warnings.extend(table.warn_of_local_times(&schema.columns));
+        let levels =
+            schema.columns.iter().map(|column| (column.name.as_str(), column.kind.levels()));
+        warnings.extend(into_texts(warn_of_merged_levels(levels)));
         warnings.extend(warn_of_constants(table, &schema.columns));
         Self { losses, warnings, doubts, ..Self::default() }
     }
@@ -57,10 +60,10 @@ impl InputCheck {
             (Vec::new(), Vec::new(), vec![false; table.rows()]);
         let mut first = None;
         for column in columns {
-            let (mut reader, mut reach) = (ColumnReader::new(table, column)?, None::<f64>);
+            let (mut reader, mut reach) = (ColumnReader::new(table, column)?, Reach::default());
             for (row, is_unusable) in is_unusable.iter_mut().enumerate() {
                 match reader.read(row) {
-                    Ok((Some(number), _)) => reach = Some(reach.unwrap_or(0.0).max(number.abs())),
+                    Ok((Some(number), _)) => reach.add(number),
                     Ok(_) => {}
                     Err(why) => {
                         (*is_unusable, first) = (true, first.or_else(|| Some(why.to_string())))
@@ -68,7 +71,7 @@ impl InputCheck {
                 }
             }
             let is_number = |part| matches!(part, ColumnPart::Number { .. });
-            reaches.extend(column.kind.parts().any(is_number).then(|| reach.unwrap_or(0.0)));
+            reaches.extend(column.kind.parts().any(is_number).then_some(reach));
             losses.extend(reader.loss());
         }
         let schema =

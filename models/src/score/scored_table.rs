@@ -13,7 +13,7 @@ use crate::learn::reasons::Reasons;
 use crate::rows::data::{Dataset, UnusableValues};
 use crate::rows::units::LEAST_ROWS;
 use crate::schema_file::SchemaDocument;
-use crate::table::{OwnColumns, ReadOptions, Table, TableOrigin};
+use crate::table::{NOT_A_NUMBER, OwnColumns, ReadOptions, Table, TableOrigin};
 
 /// How far the share of negative values may exceed that of negative bins.
 const MOST_RISE: f64 = 0.5;
@@ -51,7 +51,7 @@ impl ScoredTable {
     ///
     /// # Errors
     /// [`LearnError::Data`] when the table cannot be read, or does not fit the model.
-    pub fn read(model: &ModelFile, input: ScoringInput<'_>) -> Result<Self, LearnError> {
+    pub fn read(model: &ModelDocument, input: ScoringInput<'_>) -> Result<Self, LearnError> {
         let ScoringInput { origin, options, schema: own, id, amount, reads_all, lenient } = input;
         let schema = model.schema()?;
         if amount.is_some() && schema.classes.len() != 2 {
@@ -61,9 +61,11 @@ impl ScoredTable {
         let (mut table, warnings) =
             own.read_table(origin, options, &schema.target, (!reads_all).then(|| used.collect()))?;
         let rows = read_and_check(&mut table, schema, &OwnColumns::default(), lenient).map_err(|error| {
-            LearnError::Data(format!(
-                "the rows do not fit the model; use --schema to map their column names, values and units: {error}"
-            ))
+            LearnError::Data(if error.to_string().ends_with(NOT_A_NUMBER) {
+                format!("{error}. To score such cells as missing, allow a share of them (--max-unusable-share 0.01)")
+            } else {
+                format!("the rows do not fit the model; use --schema to map their column names, values and units: {error}")
+            })
         });
         let (data, mut check) = rows?;
         let more = std::mem::replace(&mut check.warnings, warnings);
@@ -74,6 +76,9 @@ impl ScoredTable {
             check.warnings.extend(warnings);
         }
         check.warnings.extend(more);
+        let mut zoned_times = own.list_zoned_times();
+        zoned_times.extend(model.provenance.zoned_times.clone());
+        check.warnings.extend(table.compare_clocks(&zoned_times));
         let scores = model.scores(&data)?;
         let weigh = |name| {
             let amounts = table.numbers(table.position(&own.name_in_job(&table, name))?)?;

@@ -6,7 +6,7 @@ use arrow_array::RecordBatch;
 use arrow_schema::{DataType, Field, Fields};
 
 use super::arrow_cells::{find_doubles, is_supported, visit_cells};
-use super::builder::check_names;
+use super::builder::check_width;
 use super::column::{CellStore, MAX_CELL};
 use super::fault::PartLabel;
 use super::folder::match_names;
@@ -217,7 +217,7 @@ impl Parts {
         let mut header = own.clone();
         let keys = sources.first().into_iter().flat_map(|(_, label)| &label.partition);
         header.extend(keys.map(|(key, _)| key.clone()).filter(|key| !own.contains(key)));
-        check_names(&header)?;
+        check_width(&header)?;
         let place = |(source, label): (Arc<dyn BatchSource>, PartLabel)| {
             let places =
                 match_names(&own, &names_of(&*source)).map_err(|own| own.in_part(&label))?;

@@ -1,7 +1,5 @@
 //! From records to columns: which record is the header, what above and below it is no row.
 
-use std::collections::HashSet;
-
 use super::column::{Cell, CellStore, MAX_CELL};
 use super::fault::PartLabel;
 use super::folder::match_names;
@@ -208,18 +206,14 @@ impl Table {
     }
 }
 
-/// Refuses too many columns, and a name that occurs twice.
-pub(super) fn check_names(header: &[String]) -> Result<(), FileFault> {
+/// Refuses too many columns.
+pub(super) fn check_width(header: &[String]) -> Result<(), FileFault> {
     if header.len() > MAX_COLUMNS {
         return Err(FileFault::new(format!(
             "it has more than {MAX_COLUMNS} columns; check the line ends, or drop columns"
         )));
     }
-    let mut seen = HashSet::new();
-    match header.iter().find(|name| !name.is_empty() && !seen.insert(*name)) {
-        Some(name) => Err(FileFault::new(format!("column {name:?} appears twice; rename one"))),
-        None => Ok(()),
-    }
+    Ok(())
 }
 
 fn join_lines(names: &[String]) -> Vec<String> {
@@ -236,7 +230,7 @@ impl Grown {
         let names = join_lines(&names);
         let keys = part.partition.iter().map(|(key, _)| key).filter(|key| !names.contains(key));
         let header: Vec<String> = names.iter().chain(keys).cloned().collect();
-        check_names(&header)?;
+        check_width(&header)?;
         let first = Self {
             stores: header.iter().map(|name| options.store(name)).collect(),
             header,

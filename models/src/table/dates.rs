@@ -262,6 +262,13 @@ fn parse_clock(rest: &str) -> Option<(NaiveTime, WrittenZone)> {
     Some((time, zone))
 }
 
+/// Reads a time such as `09:30` or `9:30:15 PM`, which has neither a date nor a zone.
+pub(super) fn read_time_of_day(text: &str) -> Option<NaiveTime> {
+    let text = text.trim();
+    let ([_, b':', ..] | [_, _, b':', ..]) = text.as_bytes() else { return None };
+    parse_clock(text).filter(|(_, zone)| *zone == WrittenZone::Absent).map(|(time, _)| time)
+}
+
 /// Returns the hour as written, whatever the zone.
 pub(super) fn written_hour(text: &str) -> Option<u32> {
     clock(text).map(|(time, _)| time.hour())

@@ -6,10 +6,10 @@ use std::io::{self, BufRead as _, BufReader, Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
+use super::encoding_guess::EncodingGuess;
 use super::file_kind::{FileKind, recognise};
 use super::packed::unpack;
 use super::rows::MAX_ROW;
@@ -124,7 +124,7 @@ impl<'a> TableSource<'a> {
         let Some(line) = first_fault(Cursor::new(head).chain(reader))? else {
             return Ok((UTF_8, None));
         };
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+        let mut guess = EncodingGuess::new();
         let (mut reader, mut mixed) = (self.open()?, line.after_utf8);
         loop {
             let chunk = take(&mut reader, CHUNK)?;
@@ -132,28 +132,20 @@ impl<'a> TableSource<'a> {
                 break;
             }
             if !chunk.is_ascii() {
-                detector.feed(&chunk, false);
-                mixed |= chunk.utf8_chunks().any(|part| !part.valid().is_ascii());
+                guess.feed(&chunk);
+                // In other encodings, two bytes are often UTF-8 by chance, but seldom a whole line.
+                let is_utf8 = |line: &[u8]| !line.is_ascii() && str::from_utf8(line).is_ok();
+                mixed |= chunk.split(|byte| *byte == b'\n').any(is_utf8);
             }
         }
-        detector.feed(&[], true);
-        let found = detector.guess(None, Utf8Detection::Deny);
         let line = line.number;
+        let advice = guess.advise();
         if mixed {
-            let what = "is not UTF-8, though other lines are; save the file as \"CSV UTF-8\", or name its \
-                        encoding (--encoding windows-1252)";
+            let what = "is not UTF-8, though other lines are; export all parts of the file as \"CSV UTF-8\"";
             return Err(FileFault::at(line, what));
         }
-        if found != WINDOWS_1252 {
-            return Err(FileFault::at(
-                line,
-                &format!(
-                    "is not UTF-8; the file looks like {}. Save it as \"CSV UTF-8\", or name its encoding \
-                     (--encoding {})",
-                    found.name(),
-                    found.name().to_lowercase()
-                ),
-            ));
+        if let Some(advice) = advice {
+            return Err(FileFault::at(line, &format!("is not UTF-8, and {advice}")));
         }
         let note = format!("line {line} is not UTF-8: the file is read as Windows-1252");
         Ok((WINDOWS_1252, Some(note)))

@@ -103,13 +103,25 @@ fn read_whole<'a>(text: &'a str, kind: CellType<'_>) -> Option<Cow<'a, str>> {
 pub struct MergedKeys<K> {
     keys: HashSet<K>,
     example: Option<[String; 2]>,
+    /// The keys that look like another one, or like themselves without an invisible mark.
+    lookalikes: usize,
+    lookalike_example: Option<[String; 2]>,
+}
+
+/// Returns whether a character only sets the direction of text, or marks where a line may break.
+const fn is_invisible(c: char) -> bool {
+    matches!(
+        c,
+        '\u{ad}' | '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}'
+    )
 }
 
 impl<K: Hash + Eq + Clone> MergedKeys<K> {
     /// Finds them among the key and the text of each row.
     pub fn find<T: AsRef<str>>(rows: impl IntoIterator<Item = (K, T)>) -> Self {
-        let (mut first, mut all) =
-            (HashMap::<K, T>::new(), Self { keys: HashSet::new(), example: None });
+        let mut first = HashMap::<K, T>::new();
+        let mut all =
+            Self { keys: HashSet::new(), example: None, lookalikes: 0, lookalike_example: None };
         for (key, text) in rows {
             match first.get(&key).map(|own| [own.as_ref().trim(), text.as_ref().trim()]) {
                 None => drop(first.insert(key, text)),
@@ -120,7 +132,28 @@ impl<K: Hash + Eq + Clone> MergedKeys<K> {
                 Some(_) => {}
             }
         }
+        all.count_lookalikes(&first);
         all
+    }
+
+    /// Counts the keys that do not match where a reader would expect it, given one text of each key.
+    fn count_lookalikes<T: AsRef<str>>(&mut self, texts: &HashMap<K, T>) {
+        let is_gap = |c: char| c.is_whitespace() || is_invisible(c);
+        let mut texts = Vec::from_iter(texts.values().map(|text| text.as_ref().trim()));
+        if !texts.iter().any(|text| text.contains(is_gap)) {
+            return;
+        }
+        texts.sort_unstable();
+        let mut seen = HashMap::new();
+        for text in texts {
+            let twin =
+                seen.insert(text.replace(is_gap, "").to_lowercase(), text).map(str::to_owned);
+            let visible = || text.contains(is_invisible).then(|| text.replace(is_invisible, ""));
+            if let Some(other) = twin.or_else(visible) {
+                self.lookalikes += 1;
+                self.lookalike_example.get_or_insert([other, text.to_owned()]);
+            }
+        }
     }
 
     pub(crate) fn contains(&self, key: &K) -> bool {
@@ -130,11 +163,22 @@ impl<K: Hash + Eq + Clone> MergedKeys<K> {
     /// Returns a warning that ends with the `effect`, if there are any.
     #[must_use]
     pub fn warn(&self, column: &str, effect: &str) -> Option<String> {
-        let ([one, other], count) = (self.example.as_ref()?, self.keys.len());
-        Some(format!(
-            "column {column}: {count} of its keys have several spellings, such as {one:?} and {other:?}, because case and the \
-             format of a number do not count. {effect}"
-        ))
+        let merged = self.example.as_ref().map(|[one, other]| {
+            format!(
+                "{} of its keys have several spellings, such as {one:?} and {other:?}, because case and the format of a number \
+                 do not count. {effect}",
+                self.keys.len()
+            )
+        });
+        let apart = self.lookalike_example.as_ref().map(|[one, other]| {
+            format!(
+                "{} of its keys have several spellings that do not match, such as {one:?} and {other:?}. If they mean the same, \
+                 remove the blanks and direction marks",
+                self.lookalikes
+            )
+        });
+        let sentences = Vec::from_iter(merged.into_iter().chain(apart));
+        (!sentences.is_empty()).then(|| format!("column {column}: {}", sentences.join(". ")))
     }
 }
 
@@ -165,6 +209,20 @@ mod tests {
             customers[0] == customers[1],
             accounts.identify_account(pair[0]) == accounts.identify_account(pair[1]),
         ]
+    }
+
+    #[test]
+    fn blanks_and_direction_marks_inside_a_key_give_a_warning() {
+        let warn = |keys: &[&str]| {
+            let rule = IdentifierRule::of_columns(&["id".to_owned()]);
+            rule.warn_of_merged(&read(keys, KeyRule::Current))
+        };
+        for keys in
+            [&["AB 7", "ab7"][..], &["AB 7", "AB\u{a0}7"], &["A\u{200f}B7", "AB7"], &["\u{200e}7"]]
+        {
+            assert!(warn(keys).is_some_and(|text| text.contains("several spellings")), "{keys:?}");
+        }
+        assert_eq!(warn(&["AB 7", "AB 8", "AB 7", "C9"]), None);
     }
 
     #[test]

@@ -35,6 +35,7 @@ mod copy;
 mod dates;
 #[cfg(feature = "workbooks")]
 mod durations;
+mod encoding_guess;
 mod fault;
 mod file_kind;
 mod fixed;
@@ -111,6 +112,9 @@ use month_filter::MonthFilter;
 use numbers::{AmbiguousNumbers, Style};
 
 use crate::error::LearnError;
+
+/// The fault of a cell among numbers.
+pub(crate) const NOT_A_NUMBER: &str = "is not a number; correct it, or empty the cell";
 
 /// Ends the name of the column that is derived from a column of durations.
 pub(crate) const SECONDS_SUFFIX: &str = ".seconds";
@@ -234,7 +238,7 @@ impl RowLines {
     }
 }
 
-/// A table with unique column names.
+/// A table with named columns. A name that appears twice is an error only for whoever asks for it.
 #[derive(Clone)]
 pub struct Table {
     /// What messages call it.
@@ -370,6 +374,11 @@ impl Table {
     pub fn position(&self, name: &str) -> Result<usize, LearnError> {
         let index = self.index.get_or_init(|| HeaderIndex::new(&self.header));
         index.find(&self.header, name).map_err(|fault| fault.within(&self.name))
+    }
+
+    /// Returns whether several columns have this name, so that [`Table::position`] refuses it.
+    pub(crate) fn is_repeated(&self, name: &str) -> bool {
+        self.index.get_or_init(|| HeaderIndex::new(&self.header)).is_repeated(name)
     }
 
     /// Drops what was derived from all columns, of which one has changed.
@@ -781,11 +790,7 @@ impl<'a> ColumnNumbers<'a> {
         match self.get(row) {
             CellValue::Number(value) => Ok(Some(value)),
             CellValue::Missing => Ok(None),
-            CellValue::Other(_) => Err(self.table.at(
-                row,
-                self.position,
-                "is not a number; correct it, empty the cell, or declare the column a category",
-            )),
+            CellValue::Other(_) => Err(self.table.at(row, self.position, NOT_A_NUMBER)),
         }
     }
 

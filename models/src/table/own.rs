@@ -1,6 +1,6 @@
 //! How a party's own names, levels and units become those of a job.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -63,9 +63,9 @@ impl Table {
         if !own.rename.is_empty() {
             self.forget_columns();
         }
-        let mut seen = HashSet::new();
-        if let Some((at, name)) = (0..).zip(&self.header).find(|(_, name)| !seen.insert(*name)) {
-            let before = self.header.iter().position(|other| other == name).unwrap_or(at);
+        if let Some(name) = own.rename.values().find(|name| self.is_repeated(name)) {
+            let before = self.header.iter().position(|other| other == name).unwrap_or(0);
+            let at = self.header.iter().rposition(|other| other == name).unwrap_or(0);
             return Err(LearnError::Data(format!(
                 "{}: columns {} and {} are both called {name:?} after renaming; correct the `rename` line",
                 self.name,

@@ -10,11 +10,11 @@
 
 use std::io::{self, Cursor, Read};
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::WINDOWS_1252;
 
 use super::builder::HEAD;
 use super::column::MAX_CELL;
+use super::encoding_guess::EncodingGuess;
 use super::input::ByteInput;
 use super::records::{CsvRecord, SEPARATORS, Start, separator_of};
 use super::{FileFault, ReadOptions};
@@ -49,7 +49,7 @@ pub(super) struct RowReader<R> {
     cells: Vec<u8>,
     ends: Vec<usize>,
     /// The first line with a cell that is no UTF-8, and what these cells look like.
-    other: Option<(u64, EncodingDetector)>,
+    other: Option<(u64, EncodingGuess)>,
 }
 
 /// A row, or why it cannot be read.
@@ -268,8 +268,7 @@ impl<R: Read> RowReader<R> {
 
     /// Decodes each cell that is no UTF-8.
     fn decode(&mut self, line: u64) {
-        let new = || (line, EncodingDetector::new(Iso2022JpDetection::Deny));
-        let (_, detector) = self.other.get_or_insert_with(new);
+        let (_, guess) = self.other.get_or_insert_with(|| (line, EncodingGuess::new()));
         let (mut text, mut start) = (String::with_capacity(2 * self.cells.len()), 0);
         for end in &mut self.ends {
             let cell = self.cells.get(start..*end).unwrap_or_default();
@@ -277,7 +276,7 @@ impl<R: Read> RowReader<R> {
             match std::str::from_utf8(cell) {
                 Ok(cell) => text.push_str(cell),
                 Err(_) => {
-                    detector.feed(cell, false);
+                    guess.feed(cell);
                     text.push_str(&WINDOWS_1252.decode_without_bom_handling(cell).0);
                 }
             }
@@ -288,17 +287,8 @@ impl<R: Read> RowReader<R> {
 
     /// What the file's owner should know of its encoding.
     pub(super) fn note(self) -> Option<String> {
-        let (line, mut detector) = self.other?;
-        detector.feed(&[], true);
-        let found = detector.guess(None, Utf8Detection::Deny);
-        let advice = match found == WINDOWS_1252 {
-            true => String::new(),
-            false => format!(
-                ", though they look like {}; save the file as \"CSV UTF-8\", or name its encoding (--encoding {})",
-                found.name(),
-                found.name().to_lowercase()
-            ),
-        };
+        let (line, guess) = self.other?;
+        let advice = guess.advise().map(|advice| format!(", but {advice}")).unwrap_or_default();
         Some(format!("line {line} is not UTF-8: such cells are read as Windows-1252{advice}"))
     }
 }

@@ -118,7 +118,6 @@ fn what_would_be_lost_is_refused_with_its_line() {
         ("a,b\n1,2\n3,\"x\n4,5\n6,7\n", "line 3 opens a quotation mark"),
         ("a,b\n1,2\n3\n", "line 3 has 1 cells"),
         ("a,b\n1,2\n3,4,5\n", "line 3 has more cells"),
-        ("a,a\n1,2\n", "\"a\" appears twice"),
         ("a,b\n", "no rows below the column names a, b"),
         ("", "it is empty"),
         ("a,,c,d\n1,2,3,4\n", "line 1 has no name for column 2"),
@@ -149,9 +148,7 @@ fn every_advice_can_be_followed() {
         (cyrillic.clone(), "--encoding windows-1251", cyrillic, |o| {
             o.encoding = Some("windows-1251".to_owned());
         }),
-        (latin.clone(), "--encoding windows-1252", latin, |o| {
-            o.encoding = Some("windows-1252".to_owned());
-        }),
+        (latin, "export all parts of the file", text("a\nZürich\nKöln\n"), by_hand),
         (
             text("a,b\n1,2\n3,\"x\n4,5\n6,7\n"),
             "close it or delete it",

@@ -3,16 +3,20 @@
 //! A time with a zone or an offset is converted to UTC first, so the same moment always gives the same numbers. A time
 //! without a zone is used as written. A column that the table has under such a name takes precedence.
 //!
-//! A date without a time has a missing hour, but 00:00 is always hour 0. Derived columns cannot be categorical, and
+//! A time without a date gives only its hour, as written. A date without a time has a missing hour, but 00:00 is always hour 0. Derived columns cannot be categorical, and
 //! `--ignore COLUMN` leaves both out. The kinds `measure` and `weekday` use a date as written, without conversion to UTC.
+
+use std::collections::BTreeMap;
 
 use chrono::{Datelike as _, Timelike as _};
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
 
 use super::column::CellStore;
-use super::{Cell, Dates, OwnColumns, Stamp, Table, TableColumn, dates, name_key};
+use super::{
+    Cell, Dates, OwnColumns, Stamp, Table, TableColumn, are_mostly_dates, dates, is_missing,
+    name_key,
+};
 use crate::error::LearnError;
-use crate::remark::{Remark, RemarkKind, into_texts};
 
 /// The cell that is stored for an unreadable timestamp. It is neither a number nor a missing value.
 const UNREADABLE: &str = "unreadable timestamp";
@@ -111,6 +115,12 @@ impl<'a> DerivedTimes<'a> {
 
     /// Returns the value in a row, or `None` if it is missing.
     pub(crate) fn get(&self, row: usize) -> Result<Option<f64>, LearnError> {
+        if self.part == TimePart::Hour
+            && let Cell::Text(text) = self.dates.table.cell(row, self.dates.position)
+            && let Some(time) = dates::read_time_of_day(text)
+        {
+            return Ok(Some(time.hour().into()));
+        }
         Ok(self.dates.get(row)?.and_then(|stamp| self.part.extract(stamp)))
     }
 }
@@ -178,10 +188,6 @@ impl Table {
     /// Returns a warning for each column of times without a zone from which one of a job's `columns` is derived.
     #[must_use]
     pub fn warn_of_local_times(&self, columns: &[Column]) -> Vec<String> {
-        into_texts(self.doubt_local_times(columns))
-    }
-
-    pub(crate) fn doubt_local_times(&self, columns: &[Column]) -> Vec<Remark> {
         let what = "times without a zone give their hour and weekday as written, but times with a \
                     zone are converted to UTC. If the training rows have zones, declare the zone \
                     of these times in your schema file (`zones`)";
@@ -193,14 +199,37 @@ impl Table {
             }
             sources.push(source);
             if self.has_local_times(source) {
-                warnings.push(Remark::of_column(
-                    RemarkKind::LocalTimes,
-                    &self.header[source],
-                    what,
-                ));
+                warnings.push(format!("column {}: {what}", self.header[source]));
             }
         }
         warnings
+    }
+
+    /// Returns a warning for each column of times that is written otherwise than in the training. `zoned_times` says for
+    /// derived columns whether their times had a zone.
+    pub(crate) fn compare_clocks(&self, zoned_times: &BTreeMap<String, bool>) -> Vec<String> {
+        let mut sources = BTreeMap::new();
+        for (name, had_zone) in zoned_times {
+            if let Ok((source, Some(_))) = self.locate(name) {
+                sources.insert(source, *had_zone);
+            }
+        }
+        let warn = |(source, had_zone): (usize, bool)| {
+            let what = match (had_zone, self.has_local_times(source)) {
+                (true, true) => {
+                    "have no zone, but those of the training had one. Declare it in your schema file (`zones`)"
+                }
+                (false, false) if self.has_times_of_day(source, 1) => {
+                    "are converted to UTC, but those of the training had no zone. Write them as in the training"
+                }
+                _ => return None,
+            };
+            Some(format!(
+                "column {}: its hours may be shifted, because its times {what}",
+                self.header[source]
+            ))
+        };
+        sources.into_iter().filter_map(warn).collect()
     }
 
     /// Returns the values that a job reads from this table for `name`, if that is any spelling of a derived column.
@@ -209,7 +238,11 @@ impl Table {
         TimePart::split(&key)?;
         match self.locate(name).or_else(|_| self.locate(&key)).ok()? {
             (position, None) => self.columns.get(position).cloned(),
-            (source, Some(_)) if self.date_evidence(source).dates == 0 => None,
+            (source, Some(_))
+                if self.date_evidence(source).dates == 0 && !self.has_only_times(source) =>
+            {
+                None
+            }
             (source, Some(part)) => self.derive_column(source, part),
         }
     }
@@ -246,6 +279,20 @@ impl Table {
         counts.iter().rev().skip(1).sum::<usize>() >= min_rows
     }
 
+    /// Checks whether a column holds times of day without dates, but for a few cells at most.
+    pub(crate) fn has_only_times(&self, position: usize) -> bool {
+        let mut times = 0;
+        let mut others = self.evidence(position).numbers;
+        for text in self.texts_of(position).filter(|text| !is_missing(text)) {
+            match dates::read_time_of_day(text) {
+                Some(_) => times += 1,
+                None if others > 100 && others > times => return false,
+                None => others += 1,
+            }
+        }
+        are_mostly_dates(times, others)
+    }
+
     /// Checks whether a column has a time without a zone or an offset.
     pub(crate) fn has_local_times(&self, position: usize) -> bool {
         self.find_zone(position).is_none() && self.texts_of(position).any(dates::is_local)
@@ -275,12 +322,6 @@ impl OwnColumns {
             _ => own.to_owned(),
         }
     }
-}
-
-/// Implements [`Table::warn_of_local_times`].
-#[must_use]
-pub fn doubt_local_times(table: &Table, columns: &[Column]) -> Vec<Remark> {
-    table.doubt_local_times(columns)
 }
 
 #[cfg(test)]
@@ -348,14 +389,15 @@ mod tests {
     }
 
     #[test]
-    fn scoring_warns_once_of_times_without_a_zone() {
-        let count = |time: &str| {
-            let mut table = parse(&format!("at,y\n{time},1\n"));
-            let read = RowsToScore::read(&mut table, &schema(), &OwnColumns::default()).unwrap();
-            read.warnings.iter().filter(|warning| warning.contains("without a zone")).count()
+    fn scoring_warns_once_of_times_that_are_written_otherwise_than_in_the_training() {
+        let count = |zone: &str, had_zone: bool| {
+            let table =
+                parse(&format!("at,y\n2026-03-01 10:30{zone},1\n2026-03-01 11:30{zone},1\n"));
+            let zoned_times = TimePart::ALL.map(|part| (part.name("at"), had_zone)).into();
+            table.compare_clocks(&zoned_times).len()
         };
-        assert_eq!(count("2026-03-01 10:30"), 1);
-        assert_eq!(count("2026-03-01 10:30+01:00"), 0);
+        assert_eq!([count("", true), count("+01:00", false)], [1, 1]);
+        assert_eq!([count("", false), count("+01:00", true)], [0, 0]);
     }
 
     #[test]

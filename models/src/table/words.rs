@@ -8,6 +8,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::cell_type::{TRUTH_SPELLINGS, is_missing, number, parse_truth};
 use super::column::{Cell, printed};
+use crate::remark::{Remark, RemarkKind};
 
 /// A text in one line: a blank in place of line breaks and other control characters, and of blanks beside them.
 pub(crate) fn one_line(text: &str) -> Cow<'_, str> {
@@ -219,9 +220,39 @@ impl LevelIndex {
     }
 }
 
+/// Returns a warning for each column that lists levels or classes which no table can keep apart, as `1.1` and `1.10`.
+pub fn warn_of_merged_levels<'a>(
+    columns: impl IntoIterator<Item = (&'a str, &'a [String])>,
+) -> Vec<Remark> {
+    let warn = |(column, levels): (&str, &[String])| {
+        let mut seen = HashMap::new();
+        let find_twin = |level| Some([seen.insert(canonical(level), level)?, level]);
+        let [earlier, later] = levels.iter().map(String::as_str).find_map(find_twin)?;
+        let what = format!(
+            "{earlier:?} and {later:?} are the same number, so the rows of both count as {later:?}. To keep them apart, put a \
+             letter before each, in the job and in the tables"
+        );
+        Some(Remark::of_column(RemarkKind::MergedLevels, column, &what))
+    };
+    columns.into_iter().filter_map(warn).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn listed_levels_stay_apart_or_give_a_warning() {
+        let pairs =
+            ["1.1 1.10", "1 1.0", "1 +1", "1 01", "A a", "1 true", "no no.", "1E2 100", "0 -0"];
+        for pair in pairs {
+            let levels = Vec::from_iter(pair.split(' ').map(str::to_owned));
+            let index = LevelIndex::new(&levels);
+            let found = Vec::from_iter(levels.iter().map(|level| index.find(Cell::Text(level))));
+            let warnings = warn_of_merged_levels([("code", levels.as_slice())]);
+            assert_eq!(warnings.is_empty(), found == [Some(0), Some(1)], "{pair}");
+        }
+    }
 
     #[test]
     fn a_level_is_found_by_every_spelling_but_a_shared_one() {

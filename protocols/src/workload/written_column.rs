@@ -55,10 +55,15 @@ fn widen_range(ends @ [min, max]: [f64; 2]) -> (f64, i16) {
 
 /// Returns the `min` and `max` that a file reads as exactly this range, if there are any.
 #[must_use]
-pub fn find_ends(range @ (offset, scale_log2): (f64, i16), starts_at_0: bool) -> Option<[f64; 2]> {
+pub fn find_ends(
+    range @ (offset, scale_log2): (f64, i16),
+    traits: ColumnTraits,
+) -> Option<[f64; 2]> {
     let half = 2f64.powi(scale_log2.into());
-    let from_0 = starts_at_0.then_some([0.0, half]);
-    let choices = TIME_RANGES.map(|(ends, _)| ends).into_iter().chain(from_0);
+    let from_0 = traits.starts_at_0.then_some([0.0, half]);
+    // From a whole power of two, the range would be centred between its ends.
+    let to_0 = traits.ends_at_0.then_some([-half * 15.0 / 16.0, 0.0]);
+    let choices = TIME_RANGES.map(|(ends, _)| ends).into_iter().chain(from_0).chain(to_0);
     let mut choices = choices.chain([[offset - half, offset + half]]);
     choices.find(|ends @ [min, max]| are_ends(*min, *max) && widen_range(*ends) == range)
 }
@@ -100,6 +105,8 @@ pub enum Clock {
 pub struct ColumnTraits {
     /// Whether the range is written with `min = 0`.
     pub starts_at_0: bool,
+    /// Whether the range is written with `max = 0`.
+    pub ends_at_0: bool,
     /// The rounded median of the magnitudes other than 0.
     pub typical: Option<f64>,
     /// How the source of a derived column writes its times.
@@ -120,10 +127,11 @@ struct WrittenColumn {
     /// How the values become features. Choose exactly one kind.
     #[schema(value_type = ColumnKind)]
     kind: WrittenKind,
-    /// Median size of the numbers other than 0, to one digit. Only `quorate schema check` uses it.
+    /// Median size of the numbers other than 0, to one digit. `quorate schema check` compares it, and it chooses the bins of ID3
+    /// and naive Bayes.
     #[serde(default)]
     typical: Option<f64>,
-    /// Whether the timestamps behind this column have a zone. Only `quorate schema check` uses it.
+    /// Whether the timestamps behind this column have a zone. `quorate schema check` and `predict --schema` compare it.
     #[serde(default)]
     clock: Option<Clock>,
 }
@@ -173,7 +181,7 @@ enum WrittenKind {
         /// Known months, written as `"2026-05"`. Limits: 1 to 4,096.
         levels: Vec<String>,
     },
-    /// No input, but a setting of boosted trees that names this column.
+    /// No input, but a setting of the training that names this column.
     Role(ColumnRole),
 }
 
@@ -222,9 +230,14 @@ impl TryFrom<WrittenColumn> for DescribedColumn {
             WrittenKind::Numeric { min: Some(0.0), .. }
                 | WrittenKind::Measure { min: Some(0.0), .. }
         );
+        let ends_at_0 = matches!(
+            kind,
+            WrittenKind::Numeric { max: Some(0.0), .. }
+                | WrittenKind::Measure { max: Some(0.0), .. }
+        );
         let kind = kind.into_kind().map_err(|why| format!("column {name}: {why}"))?;
         let typical = typical.filter(|size| size.is_normal() && *size > 0.0);
-        Ok(Self(Column { name, kind }, ColumnTraits { starts_at_0, typical, clock }))
+        Ok(Self(Column { name, kind }, ColumnTraits { starts_at_0, ends_at_0, typical, clock }))
     }
 }
 
@@ -320,10 +333,14 @@ mod tests {
 
     #[test]
     fn only_ends_that_give_the_same_range_are_written() {
-        assert_eq!(find_ends((0.0, 12), true), Some([0.0, 4096.0]));
-        assert_eq!(find_ends((0.0, 12), false), Some([-4096.0, 4096.0]));
-        assert_eq!(find_ends((2016.0, 4), true), Some([2000.0, 2032.0]));
-        assert_eq!(find_ends((3.0, 2), false), Some([0.0, 6.0]));
-        assert_eq!(find_ends((512.0, 9), true), None);
+        let signed = ColumnTraits::default();
+        let from_0 = ColumnTraits { starts_at_0: true, ..signed };
+        let to_0 = ColumnTraits { ends_at_0: true, ..signed };
+        assert_eq!(find_ends((0.0, 12), to_0), Some([-3840.0, 0.0]));
+        assert_eq!(find_ends((0.0, 12), from_0), Some([0.0, 4096.0]));
+        assert_eq!(find_ends((0.0, 12), signed), Some([-4096.0, 4096.0]));
+        assert_eq!(find_ends((2016.0, 4), from_0), Some([2000.0, 2032.0]));
+        assert_eq!(find_ends((3.0, 2), signed), Some([0.0, 6.0]));
+        assert_eq!(find_ends((512.0, 9), from_0), None);
     }
 }

@@ -134,7 +134,8 @@ fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
     let order =
         ["plan: 3 banks train 8 private rules", "rows of the rarer class", "training the model"]
             .map(place);
-    assert!(order.is_sorted() && said.matches("warning").count() == 1, "{said}");
+    assert!(said.contains("warning: column amount: it alone gives fraud away"), "{said}");
+    assert!(order.is_sorted() && said.matches("warning").count() == 2, "{said}");
     let page = folder.read("model.html");
     for words in
         ["These are the rows dated from 2026-05-25.", "In average precision, the joint model is"]

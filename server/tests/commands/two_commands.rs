@@ -30,7 +30,7 @@ pub(super) fn read_command(protocol: &str) -> String {
     let row = include_str!("../../../README.md").lines().find(|line| line.starts_with(&start));
     let command = row.unwrap().split('`').nth(1).unwrap().strip_prefix("quorate ").unwrap();
     command
-        .replace("bank-?-may.csv", "bank-1-may.csv bank-2-may.csv bank-3-may.csv")
+        .replace("loans-?.csv", "loans-1.csv loans-2.csv loans-3.csv")
         .replace("{lender,bureau,network}.csv", "lender.csv bureau.csv network.csv")
 }
 
@@ -43,21 +43,23 @@ pub(super) fn list_cells(text: &str) -> Vec<Vec<&str>> {
 }
 
 #[test]
-fn hybrid_alpha_and_the_truex_hybrid_score_later_rows() {
+fn hybrid_alpha_and_the_truex_hybrid_win_their_example_and_score_rows() {
     for protocol in ["HybridAlpha", "The Truex hybrid"] {
         let world = copy_examples();
-        world.run(&read_command(protocol));
+        let said = run_loudly(&world, &read_command(protocol));
+        assert_says(&said, &["is better for loans-1, loans-2, loans-3, all together."]);
+        assert!(!said.contains("warning"), "{said}");
         let model: Value = serde_json::from_str(&read(&world, "model.json")).unwrap();
         assert!(model["noise"].is_object(), "{protocol}");
         let (scores, rows) =
-            (world.run("predict model.json bank-1-june.csv"), read(&world, "bank-1-june.csv"));
+            (world.run("predict model.json loans-1.csv"), read(&world, "loans-1.csv"));
         let mut by_label = [(0.0, 0.0); 2];
         for (score, row) in list_cells(&scores).iter().zip(list_cells(&rows)) {
             let (sum, count) = &mut by_label[usize::from(row[7] == "1")];
             (*sum, *count) = (*sum + score[3].parse::<f64>().unwrap(), *count + 1.0);
         }
         let [honest, fraud] = by_label;
-        assert_eq!(honest.1 + fraud.1, 1000.0);
+        assert_eq!(honest.1 + fraud.1, 1200.0);
         assert!(fraud.0 / fraud.1 > honest.0 / honest.1, "{protocol}: {by_label:?}");
     }
 }
@@ -74,6 +76,7 @@ fn both_vertical_models_give_every_later_row_a_score_or_a_reason() {
         let [own, joint] = ["own", "joint"]
             .map(|model| summary["banks"][0]["comparison"][model]["auc"].as_f64().unwrap());
         assert!(joint > own + 0.1, "{summary}");
+        assert_eq!(summary["all_banks"]["verdict"], "better");
 
         let new = read(&world, "lender-june.csv");
         world.write("lender-june.csv", &format!("{new}c2500,119,5\n,50,50\nstranger,50,50\n"));
@@ -91,6 +94,10 @@ fn both_vertical_models_give_every_later_row_a_score_or_a_reason() {
         assert!(lines[40][3].is_empty() && lines[40][2] != lines[0][2], "{scores}");
         let notes = ["the row has no identifier", "bureau lacks this identifier"];
         assert_eq!([lines[41][3], lines[42][3]], notes.map(|note| format!("alone: {note}")));
+        let mut ranked = lines.clone();
+        ranked.sort_by(|a, b| b[2].parse::<f64>().unwrap().total_cmp(&a[2].parse().unwrap()));
+        let alerts = world.run(&format!("predict model.json {LATER} --alerts 5"));
+        assert_eq!(list_cells(&alerts), ranked[..5]);
         assert_says(&world.fail("predict model.json lender-june.csv"), &["each of its 3 parties"]);
     }
 }

@@ -20,6 +20,7 @@ use rand_core::SeedableRng as _;
 
 use super::super::compare::{LEAST_ROWS, ModelQuality, measure_rmse, pair_scores};
 use super::gain::BankScores;
+use super::giveaway::find_giveaways;
 use super::later_rows::{OwnSplit, RowKeys};
 use crate::error::LearnError;
 use crate::judge::adapt::bank_rows::BankRows;
@@ -30,6 +31,7 @@ use crate::learn::learner::{HeldOutParts, Model, RoundInput, contribute_blocks, 
 use crate::learn::local_trees::make_own_training;
 use crate::learn::model_file::leanings;
 use crate::learn::reasons::{RANKED_ROWS, sample_ranked_rows};
+use crate::remark::{Remark, RemarkKind};
 use crate::rows::blocks::RowBlocks;
 use crate::rows::data::Dataset;
 use crate::rows::fit::FittedBlocks;
@@ -164,6 +166,20 @@ impl Trial {
         let mut all = Dataset::empty();
         self.banks.iter().for_each(|bank| all.append(bank.sample.clone()));
         all
+    }
+
+    /// Returns a warning for each column that alone gives the answer away.
+    #[must_use]
+    pub fn warn_of_giveaways(&self) -> Vec<Remark> {
+        let Some(schema) = self.job.workload.schema() else { return Vec::new() };
+        let what = format!(
+            "it alone gives {} away, so the figures say nothing of the other columns. If new rows will not have it yet, leave \
+             it out (--ignore)",
+            schema.target
+        );
+        let columns = find_giveaways(schema, &self.gather_sample());
+        let warn = |column| Remark::of_column(RemarkKind::Giveaway, column, &what);
+        columns.into_iter().map(warn).collect()
     }
 
     fn train(&self, workload: &Workload, privacy: &Privacy) -> Result<ModelState, LearnError> {

@@ -4,7 +4,7 @@
 //! have a firm median. A target of frequent whole numbers is read as classes, with a warning from 11 classes on;
 //! `--categorical TARGET` keeps them. `--numeric` overrides both a name like `merchant_id` and a frame's type `category`.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use quorate_protocols::internal::{power_above, round_range};
 use quorate_protocols::workload::{
@@ -21,8 +21,8 @@ use crate::remark::{
 use crate::rows::positive::choose_positive;
 use crate::table::usual_spellings::find_unexported_spelling;
 use crate::table::{
-    Cell, CellValue, ColumnNumbers, DeclaredType, LevelIndex, SECONDS_SUFFIX, Table, TimePart,
-    canonical, folded, is_missing, name_key, natural_order, one_line, shorten_number,
+    Cell, CellValue, ColumnNumbers, DeclaredType, DerivedTimes, LevelIndex, SECONDS_SUFFIX, Table,
+    TimePart, canonical, folded, is_missing, name_key, natural_order, one_line, shorten_number,
 };
 
 /// Columns that are never features: the entity key and the cross-validation fold.
@@ -299,6 +299,9 @@ fn features_within(
     let categorical = listed(&hints.categorical)?;
     let (mut ignored, mut ignored_parts) = (BTreeSet::new(), Vec::new());
     for name in &hints.ignored {
+        if table.is_repeated(name) {
+            continue;
+        }
         match table.locate(name)? {
             (position, Some(part)) => ignored_parts.push((position, part)),
             (position, None) => drop(ignored.insert(position)),
@@ -313,6 +316,15 @@ fn features_within(
             left_out.push(omit((OmissionCause::RowKey, "it identifies the rows".to_owned())));
         }
         if Some(position) == target || reserved || ignored.contains(&position) {
+            continue;
+        }
+        if table.is_repeated(name) {
+            let is_ignored = hints.ignored.iter().any(|other| name_key(other) == name_key(name));
+            let omitted =
+                omit((OmissionCause::UnfitName, "its name appears twice; rename one".to_owned()));
+            if !is_ignored && !left_out.contains(&omitted) {
+                left_out.push(omitted);
+            }
             continue;
         }
         // Durations count by their seconds, unless the owner has left them out.
@@ -355,20 +367,19 @@ fn features_within(
 /// times of day.
 fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]) -> Vec<TimePart> {
     let source = &table.header()[position];
-    if source.starts_with(HIDDEN_INDEX)
-        || !table.has_dates(position)
-        || !table.has_times_of_day(position, SENT_LEVEL_ROWS)
-        || IdentifierKind::sure(source).is_some()
-    {
-        return Vec::new();
-    }
+    let parts: &[TimePart] = match table.has_dates(position) {
+        _ if source.starts_with(HIDDEN_INDEX) || IdentifierKind::sure(source).is_some() => &[],
+        true if table.has_times_of_day(position, SENT_LEVEL_ROWS) => &TimePart::ALL,
+        false if table.has_only_times(position) => &[TimePart::Hour],
+        _ => &[],
+    };
     let is_wanted = |part: &TimePart| {
         let name = part.name(source);
         !ignored.contains(&(position, *part))
             && name.len() <= MAX_NAME_BYTES
             && table.position(&name).is_err()
     };
-    TimePart::ALL.into_iter().filter(is_wanted).collect()
+    parts.iter().copied().filter(is_wanted).collect()
 }
 
 /// Returns the columns for these parts of a column of timestamps, and adds a note about them.
@@ -383,16 +394,19 @@ fn derive_columns(
     const UNREADABLE: &str = "its dates give no hour or weekday, because some are invalid or have an ambiguous time zone; \
                               correct them, and replace zone abbreviations with offsets from UTC, such as +05:30";
     let source = &table.header()[position];
-    let dates =
-        table.dates(position).map_err(|_| (OmissionCause::OpenDateOrder, OPEN_ORDER.to_owned()))?;
-    let (mut gaps, mut unreadable) = (vec![0_usize; parts.len()], 0_usize);
-    for row in 0..table.rows() {
-        let stamp = dates.get(row);
-        unreadable += usize::from(stamp.is_err());
-        let stamp = stamp.ok().flatten();
-        for (count, part) in gaps.iter_mut().zip(parts) {
-            *count += usize::from(stamp.and_then(|stamp| part.extract(stamp)).is_none());
+    let mut gaps = Vec::new();
+    let mut unreadable = 0;
+    for part in parts {
+        let times = DerivedTimes::new(table, position, *part)
+            .map_err(|_| (OmissionCause::OpenDateOrder, OPEN_ORDER.to_owned()))?;
+        let mut missing = 0;
+        let mut faults = 0;
+        for value in (0..table.rows()).map(|row| times.get(row)) {
+            faults += usize::from(value.is_err());
+            missing += usize::from(!matches!(value, Ok(Some(_))));
         }
+        gaps.push(missing);
+        unreadable = unreadable.max(faults);
     }
     // Other parties see the schema, so it must not show a few unusual rows.
     if unreadable >= SENT_LEVEL_ROWS {
@@ -410,6 +424,13 @@ fn derive_columns(
     };
     let columns: Vec<Column> = parts.iter().zip(gaps).map(column).collect();
     let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
+    if !table.has_dates(position) {
+        let names = names.concat();
+        notes.push(Remark::warning(format!(
+            "column {source} holds times of day, from which the schema derives {names}"
+        )));
+        return Ok(columns);
+    }
     let zone = if table.has_local_times(position) {
         "Times with no zone are used as written, unless the schema file declares their zone (`zones`)"
     } else {
@@ -495,6 +516,7 @@ fn infer_within(
     choose_positive(&mut classes, None, &rows)?;
     let (columns, InferenceReport { omitted, remarks }) =
         features_within(table, Some(target), request)?;
+    notes.extend(describe_merged(table, position, &classes));
     notes.extend(remarks);
     notes.extend(rare.iter().map(|(class, rows)| {
         Remark::warning(format!(
@@ -504,6 +526,23 @@ fn infer_within(
     }));
     let target = table.header()[position].clone();
     Ok((Schema { columns, target, classes }, InferenceReport { omitted, remarks: notes }))
+}
+
+/// Returns a warning if a column has several texts for one of its `levels`.
+fn describe_merged(table: &Table, position: usize, levels: &[String]) -> Option<Remark> {
+    let index = LevelIndex::new(levels);
+    let mut spellings = HashMap::new();
+    let mut seen = HashSet::new();
+    let [first, second] = (0..table.rows()).find_map(|row| {
+        let cell = table.cell(row, position);
+        let Cell::Text(text) = cell else { return None };
+        let level = (seen.insert(text) && !cell.is_missing()).then(|| index.find(cell))??;
+        Some([spellings.insert(level, text)?, text])
+    })?;
+    let what = format!(
+        "{first:?} and {second:?} count as one value. If they differ, change one of them by more than its case or format"
+    );
+    Some(Remark::of_column(RemarkKind::MergedLevels, &table.header()[position], &what))
 }
 
 /// Returns a note about so many rows without a label, if there are any.
@@ -619,7 +658,8 @@ impl RangeSearch<'_> {
             return Ok(self.category(position, notes));
         }
         if let Some(row) = shown.first_other {
-            let what = "is not a number, unlike most of the column; correct it, empty the cell, or declare the column a category";
+            let what = "is not a number, unlike most of the column; correct it, empty the cell, or declare the column a category \
+                        (--categorical)";
             return Err(table.at(row, position, what));
         }
         let column = table.numbers(position)?;
@@ -736,7 +776,7 @@ impl RangeSearch<'_> {
         notes.extend(describe(
             RemarkKind::RareLevels,
             &rare,
-            &format!("a schema discloses no value of fewer than {least} rows"),
+            &format!("a schema discloses no value of fewer than {least} rows, unless another party lists it"),
         ));
         notes.extend(describe(RemarkKind::UnfitLevels, &unfit, &why_unfit));
         if self.range == RangeRequest::Sent {
@@ -759,7 +799,8 @@ impl RangeSearch<'_> {
         notes.extend(describe(RemarkKind::ExcessLevels, &excess, &why));
         let mut levels: Vec<String> = levels.into_iter().map(|(text, _)| text).collect();
         levels.sort_by(|a, b| natural_order(a, b));
-        notes.extend(self.describe_unexported_spelling(position, &levels));
+        let unexported = self.describe_unexported_spelling(position, &levels);
+        notes.extend(unexported.or_else(|| describe_merged(self.table, position, &levels)));
         Ok(ColumnKind::Category { levels })
     }
 

@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use quorate_protocols::text::restore_marks;
 use serde::{Deserialize, Serialize};
 
 /// The flag with which `quorate train` and the Python package ask for one JSON object per message.
@@ -50,8 +51,9 @@ pub fn is_json() -> bool {
 
 /// Prints a message.
 pub fn tell(level: MessageLevel, text: impl Display) {
+    let text = restore_marks(&text.to_string());
     match level {
-        _ if is_json() => tell_parent(&Message { level, text: text.to_string() }),
+        _ if is_json() => tell_parent(&Message { level, text }),
         MessageLevel::Saved => tell_plain(text),
         MessageLevel::Note => tell_plain(format_args!("note: {text}")),
         MessageLevel::Warning => tell_plain(format_args!("warning: {text}")),
@@ -66,6 +68,18 @@ macro_rules! warning {
     ($($text:tt)*) => {
         $crate::commands::messages::tell(
             $crate::commands::messages::MessageLevel::Warning,
+            format_args!($($text)*),
+        )
+    };
+}
+
+/// Formats a note, and prints it with [`tell`].
+#[doc(hidden)]
+#[macro_export]
+macro_rules! note {
+    ($($text:tt)*) => {
+        $crate::commands::messages::tell(
+            $crate::commands::messages::MessageLevel::Note,
             format_args!($($text)*),
         )
     };

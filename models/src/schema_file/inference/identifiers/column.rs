@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::names::{Meaning, meaning};
-use super::{IdentifierKind, people, text};
+use super::{IdentifierKind, names, people, text};
 use crate::table::{Cell, Table, one_line};
 
 /// Rows of which texts are read.
@@ -29,6 +29,7 @@ pub(crate) fn identified_by(table: &Table, position: usize) -> Option<Identifier
         return Some(found);
     }
     match WholeNumbers::of(table, position, sample_step(table)) {
+        Some(sample) if sample.are_counts() => None,
         // Most columns are done here: all rows are read only where there may be something to find.
         Some(sample) if sample.digits.0 < least_digits(meaning) => None,
         Some(_) => WholeNumbers::of(table, position, 1)?.identify(meaning),
@@ -186,8 +187,13 @@ impl DistinctTexts {
         let has_people =
             |least: f64| distinct > 2 && people >= least || is_list_of_names || self.joins_names();
         let found = |holds: bool, what: IdentifierKind| holds.then_some(what);
+        // Such as `2 to 3 years` in a column `address_change`.
+        let is_amount = |text: &str| {
+            text.contains(|c: char| c.is_ascii_digit()) && names::meaning(text) == Meaning::Quantity
+        };
         match meaning {
             Meaning::Quantity | Meaning::Ordinary => None,
+            _ if distinct <= 20 && self.share(is_amount) >= 0.5 => None,
             Meaning::CustomerNumber => {
                 found(distinct > 20 || distinct > 2 && has_digits(1), IdentifierKind::Number)
             }
@@ -353,6 +359,13 @@ impl WholeNumbers {
                 found(self.is_spread_as_numbers(), IdentifierKind::Number)
             }
         }
+    }
+
+    /// Whether the values lie as counts do: from 0 or 1 on, and most rows among the smallest of them.
+    fn are_counts(&self) -> bool {
+        let median = self.values[self.values.len() / 2];
+        let smaller = self.distinct.partition_point(|value| *value < median);
+        self.values[0] <= 1 && self.digits.0 <= 2 && 4 * smaller < self.distinct.len()
     }
 
     /// Whether the values lie as the numbers of customers do.

@@ -106,8 +106,8 @@ const WORDS: &[(NamePart, &str)] = &[
     (NamePart::Card, "card carta cartao carte kaart kart karta karte karten kort pan tarjeta"),
     (
         NamePart::Several,
-        "accounts cards cartes cartoes clientes clienti clients comptes contas conti cuentas customers konten members mitglieder people \
-        persone personen persons personnes phones tarjetas users",
+        "accounts addresses cards cartes cartoes clientes clienti clients comptes contas conti contracts cuentas customers emails konten \
+        loans members mitglieder people persone personen persons personnes phones policies tarjetas users",
     ),
     (
         NamePart::Contract,
@@ -259,6 +259,8 @@ mod tests {
             ("bank account number", Meaning::CustomerNumber),
             ("Kreditkartennummer", Meaning::CustomerNumber),
             ("num_accounts", Meaning::Quantity),
+            ("NumberRealEstateLoansOrLines", Meaning::Quantity),
+            ("loans_no", Meaning::CustomerNumber),
             ("number of cards", Meaning::Quantity),
             ("Kontostand", Meaning::Quantity),
             ("account_balance", Meaning::Quantity),

@@ -5,7 +5,7 @@
 
 use quorate_protocols::workload::{ColumnPart, ColumnRole, SkewedBins, Workload};
 
-use super::SchemaDocument;
+use crate::schema_file::SchemaDocument;
 
 /// Ratio of a range's end to the typical size from which equal bins would put half of the rows into one.
 const LEAST_SKEW: f64 = 8.0;
