@@ -315,24 +315,22 @@ impl SchemaJoin<'_> {
         }
     }
 
-    /// Warns of each party that alone lists some texts of a column, and alone lacks others: these may be two names for one value.
+    /// Warns of a party that lists some texts in place of those on which all others agree: these may be two names for one value.
     ///
-    /// Either fact by itself is usual, because a file lists no rare value.
+    /// Any other difference is usual, because a file lists no rare value.
     pub(super) fn doubt_lone_texts(&mut self, column: &str, lists: &[(usize, &[String])]) {
-        let mut listers = BTreeMap::<String, usize>::new();
-        for key in lists.iter().flat_map(|(_, texts)| keys(texts)) {
-            *listers.entry(key).or_default() += 1;
-        }
-        let count_listers = |text: &String| listers.get(&meaning(text)).copied().unwrap_or(0);
-        for (party, texts) in lists {
-            let Some((_, other)) = lists.iter().find(|(other, _)| other != party) else { return };
-            let known = keys(texts);
-            let is_lacking = |text: &&String| {
-                count_listers(text) == lists.len() - 1 && !known.contains(&meaning(text))
-            };
-            let lacking = Vec::from_iter(other.iter().filter(is_lacking).cloned());
-            let lone =
-                Vec::from_iter(texts.iter().filter(|text| count_listers(text) == 1).cloned());
+        let all_keys = Vec::from_iter(lists.iter().map(|(_, texts)| keys(texts)));
+        let list_others = |texts: &[String], known: &BTreeSet<String>| {
+            Vec::from_iter(texts.iter().filter(|text| !known.contains(&meaning(text))).cloned())
+        };
+        for (at, (party, texts)) in lists.iter().enumerate() {
+            let mut others = (0..lists.len()).filter(|other| *other != at);
+            let Some(usual) = others.next() else { return };
+            if others.any(|other| all_keys[other] != all_keys[usual]) {
+                continue;
+            }
+            let lone = list_others(texts, &all_keys[usual]);
+            let lacking = list_others(lists[usual].1, &all_keys[at]);
             if lone.is_empty() || lacking.is_empty() {
                 continue;
             }
