@@ -24,7 +24,7 @@ use core::ops::{Range, RangeInclusive};
 use std::collections::BTreeMap;
 
 use rand_chacha::ChaCha20Rng;
-use rand_core::Rng as _;
+use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -65,11 +65,13 @@ const NARROW_COLUMNS: f64 = 10.0;
 
 /// How an owner finds its useful columns.
 #[derive(Clone, Copy)]
-pub(super) enum ColumnSearch {
+pub(super) enum ColumnSearch<'a> {
     /// By random draws alone.
     Random,
     /// By surveys in up to half of the owner's `turns`, which follow its `earlier` trees.
-    Surveys { earlier: usize, turns: usize },
+    ///
+    /// The columns' order follows from the secret `seed`, so that the last authority cannot tell whose leaves it counts.
+    Surveys { earlier: usize, turns: usize, seed: &'a [u8; 32] },
 }
 
 /// The columns that a tree may cut.
@@ -77,7 +79,7 @@ enum TreePlan {
     Mean,
     General { reach: f64, draw: ColumnDraw },
     Single { column: usize, rate_factor: f64 },
-    Survey { columns: Range<usize> },
+    Survey { columns: Vec<usize> },
 }
 
 /// How a general tree draws the column of a split.
@@ -224,7 +226,7 @@ impl TreeGrower {
         self.draw_by(ColumnSearch::Random, number, rows, rng)
     }
 
-    fn plan_tree(&self, search: ColumnSearch, number: u32, rng: &mut ChaCha20Rng) -> TreePlan {
+    fn plan_tree(&self, search: ColumnSearch<'_>, number: u32, rng: &mut ChaCha20Rng) -> TreePlan {
         let turn = self.trees.len();
         let width = self.columns.len();
         if number == 0 || width == 0 {
@@ -232,7 +234,7 @@ impl TreeGrower {
         }
         let is_single = turn % 2 == 1;
         let reach = if turn / 2 % 2 == 1 { REACHES[1] } else { REACHES[0] };
-        let ColumnSearch::Surveys { earlier, turns } = search else {
+        let ColumnSearch::Surveys { earlier, turns, seed } = search else {
             let draw = ColumnDraw::RANDOM;
             return match is_single {
                 true => TreePlan::Single {
@@ -246,10 +248,14 @@ impl TreeGrower {
         let most_surveys = (turns / 2).max(1);
         let each =
             width.div_ceil(most_surveys).clamp(*SURVEYED_COLUMNS.start(), *SURVEYED_COLUMNS.end());
+        // Each column takes two leaves.
+        let each = each.min(((1 << self.settings.depth) - 1) / 2).max(1);
         let surveys = earlier..earlier + width.div_ceil(each).min(most_surveys);
         if surveys.contains(&turn) {
-            let first = (turn - earlier) * each;
-            return TreePlan::Survey { columns: first..width.min(first + each) };
+            let mut order = Vec::from_iter(0..width);
+            shuffle(&mut order, &mut ChaCha20Rng::from_seed(*seed));
+            let columns = order.into_iter().skip((turn - earlier) * each).take(each).collect();
+            return TreePlan::Survey { columns };
         }
         let mut uniform_share = ColumnDraw::RANDOM.uniform_share;
         // Columns that no survey has reached are found only by chance.
@@ -303,7 +309,7 @@ impl TreeGrower {
     /// As [`TreeGrower::draw`], with the `search` of the job's edition.
     pub(super) fn draw_by(
         &self,
-        search: ColumnSearch,
+        search: ColumnSearch<'_>,
         number: u32,
         mut rows: Vec<u32>,
         rng: &mut ChaCha20Rng,
@@ -341,8 +347,11 @@ impl TreeGrower {
                         1.0 / (1.0 + libm::exp(reach * (2.0 * uniform(rng) - 1.0))),
                     ),
                     TreePlan::Survey { columns } => {
-                        let column = columns.start + tried / 2;
-                        let quantile = if tried % 2 == 0 { TAIL } else { 1.0 - TAIL };
+                        let column = *columns.get(tried / 2)?;
+                        // With few rows, the usual tail would be too small for a leaf.
+                        let least = 1.25 * f64::from(self.settings.min_rows) / rows.len() as f64;
+                        let tail = least.clamp(TAIL, 0.5);
+                        let quantile = if tried % 2 == 0 { tail } else { 1.0 - tail };
                         tried += 1;
                         (column, quantile)
                     }
@@ -590,8 +599,6 @@ pub(super) fn shuffle<T>(items: &mut [T], rng: &mut ChaCha20Rng) {
 
 #[cfg(test)]
 mod tests {
-    use rand_core::SeedableRng as _;
-
     use super::*;
 
     #[test]
@@ -641,7 +648,7 @@ mod tests {
         let mut grower = make_grower(Vec::new());
         let mut rng = ChaCha20Rng::seed_from_u64(2);
         for number in 1..=24 {
-            let search = ColumnSearch::Surveys { earlier: 0, turns: 24 };
+            let search = ColumnSearch::Surveys { earlier: 0, turns: 24, seed: &[7; 32] };
             let draft = grower.draw_by(search, number, (0..count(ROWS)).collect(), &mut rng);
             let mut sums = [0.0; 64];
             for (row, leaf) in draft.leaves.iter().enumerate() {
@@ -663,7 +670,9 @@ mod tests {
     #[test]
     fn surveys_try_every_column_and_the_next_single_column_tree_takes_the_useful_one() {
         let trees = grow_wide(false);
-        let surveyed = Vec::from_iter(trees[..10].iter().flat_map(list_columns));
+        let mut surveyed = Vec::from_iter(trees[..10].iter().flat_map(list_columns));
+        assert!(!surveyed.is_sorted());
+        surveyed.sort_unstable();
         assert_eq!(surveyed, Vec::from_iter((0..40).flat_map(|column| [column; 2])));
         assert_eq!(list_columns(&trees[11]), [39; 11]);
     }

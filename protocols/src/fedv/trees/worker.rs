@@ -296,7 +296,10 @@ impl TreeWorker {
             (0u32..).zip(is_used.iter()).filter(|(_, is_used)| **is_used).map(|(row, _)| row);
         let number = step(&at.fields);
         let mut rng = ChaCha20Rng::from_seed(*own.tree_seed(number).expose());
-        let draft = self.grower.draw_by(choose_search(own)?, number, ascending.collect(), &mut rng);
+        // No tree has this number.
+        let survey_seed = own.tree_seed(u32::MAX);
+        let search = choose_search(own, survey_seed.expose())?;
+        let draft = self.grower.draw_by(search, number, ascending.collect(), &mut rng);
         let leaf = |row: &u32| draft.leaves.get(*row as usize).copied().unwrap_or(0);
         let leaves = Zeroizing::new(rows.iter().map(leaf).collect::<Vec<u8>>());
 
@@ -423,7 +426,10 @@ impl TreeWorker {
 }
 
 /// Returns how this party finds its useful columns in the job's edition.
-fn choose_search(party: &Participant<'_>) -> Result<ColumnSearch, Rejection> {
+fn choose_search<'a>(
+    party: &Participant<'_>,
+    seed: &'a [u8; 32],
+) -> Result<ColumnSearch<'a>, Rejection> {
     if party.manifest.vertical_edition() < 3 {
         return Ok(ColumnSearch::Random);
     }
@@ -431,7 +437,7 @@ fn choose_search(party: &Participant<'_>) -> Result<ColumnSearch, Rejection> {
     // The label holder's first tree is the mean.
     let earlier = usize::from(spec.holder == *party.me);
     let turns = tree_spec(party.manifest)?.trees as usize / spec.blocks.len().max(1);
-    Ok(ColumnSearch::Surveys { earlier, turns })
+    Ok(ColumnSearch::Surveys { earlier, turns, seed })
 }
 
 /// Returns the seed of a tree's relay, if the job has two authorities.
