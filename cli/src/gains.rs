@@ -94,7 +94,7 @@ impl Gains {
         let chance =
             if all.verdict == Verdict::WithinChance { ", which can be chance" } else { "" };
         Some(format!(
-            "the joint model does no better than the model alone: its {measure} over all banks is {joint} instead of \
+            "the joint model does no better than the model alone: its mean {measure} within the banks is {joint} instead of \
              {alone}{chance}. Try more rows, another --model, or a higher --epsilon if there is one"
         ))
     }

@@ -63,7 +63,8 @@ pub(super) struct PredictArgs {
     /// by it.
     #[arg(long, value_name = "COLUMN")]
     amount: Option<String>,
-    /// Number of reasons per row: the columns that changed its score most, with their values. The default for alerts is 3.
+    /// Number of reasons per row: the columns that changed its score most, with their values. The default for alerts is 3, if
+    /// the model can explain them.
     #[arg(long, value_name = "N")]
     reasons: Option<usize>,
     /// Output file for each feature's contribution to each score. For boosted trees these are exact Shapley values.
@@ -161,7 +162,8 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     } else {
         (0..table.rows()).collect()
     };
-    let count = args.reasons.unwrap_or(if are_alerts { 3 } else { 0 });
+    let has_reasons = are_alerts && scored.explain(&model, None, &[0]).is_ok();
+    let count = args.reasons.unwrap_or(if has_reasons { 3 } else { 0 });
     let reasons = (count > 0 || args.contributions.is_some())
         .then(|| {
             anyhow::Ok(scored.explain(&model, read_covers(&args.model, &model)?.as_ref(), &rows)?)

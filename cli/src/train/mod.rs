@@ -316,8 +316,13 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let manifest = job.followed.manifest().clone();
     let trial = trial::prepare(args, &manifest, &banks).await?;
     let results = job.run(&banks, "training the model").await?;
-    // That warning came before the training.
-    let is_news = |remark: &&Remark| remark.kind != RemarkKind::FewCases;
+    let is_news = |remark: &&Remark| match remark.kind {
+        // That warning came before the training.
+        RemarkKind::FewCases => false,
+        // The inferred schemas have compared typical sizes, which another bank's outlier does not move.
+        RemarkKind::SmallNumbers => !args.schema.is_empty(),
+        _ => true,
+    };
     tell_remarks(
         &banks,
         results.iter().map(|result| result.warnings.iter().filter(is_news).cloned().collect()),

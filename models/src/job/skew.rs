@@ -3,7 +3,7 @@
 //! The choice reads only ranges and typical sizes, which the parties have published in their schema files. So it costs no
 //! privacy budget.
 
-use quorate_protocols::workload::{ColumnPart, ColumnRole, SkewedBins, Workload};
+use quorate_protocols::workload::{BinnedSigns, ColumnPart, ColumnRole, SkewedBins, Workload};
 
 use crate::schema_file::SchemaDocument;
 
@@ -36,7 +36,12 @@ impl SchemaDocument {
             // The wider the numbers scatter above the typical size, the wider they scatter below it.
             let knee = (end / skew / skew.sqrt().sqrt()).max(2.0 * end * SkewedBins::LEAST_KNEE);
             let knee = format!("{knee:.0e}").parse().unwrap_or(knee);
-            let bins = SkewedBins::new(knee, !traits.starts_at_0);
+            let signs = match (traits.starts_at_0, traits.ends_at_0) {
+                (true, _) => BinnedSigns::Positive,
+                (_, true) => BinnedSigns::Negative,
+                _ => BinnedSigns::Both,
+            };
+            let bins = SkewedBins::new(knee, signs);
             schema.add_role(&column.name, ColumnRole::Skewed(bins));
         }
     }
@@ -57,6 +62,7 @@ mod tests {
                 { name = "amount", kind = { numeric = { min = 0, max = 16384 } }, typical = 60 },
                 { name = "balance", kind = { numeric = { min = -4096, max = 4096 } }, typical = 256 },
                 { name = "refund", kind = { numeric = { min = 0, max = 4096 } } },
+                { name = "debit", kind = { numeric = { min = -15360, max = 0 } }, typical = 60 },
                 { name = "age", kind = { numeric = { min = 0, max = 128 } }, typical = 50 },
                 { name = "children", kind = { numeric = { min = 0, max = 8 } } },
                 { name = "year", kind = { numeric = { min = 2000, max = 2032 } } },
@@ -66,13 +72,14 @@ mod tests {
         let mut workload = Workload::Bayes(BayesSpec::default_for(schema));
         document.mark_skewed_numbers(&mut workload);
         assert_eq!(workload.check(), Ok(()));
-        let skewed = |knee, signed| ColumnRole::Skewed(SkewedBins::new(knee, signed));
+        let skewed = |knee, signs| ColumnRole::Skewed(SkewedBins::new(knee, signs));
         assert_eq!(
             Vec::from_iter(workload.schema().unwrap().roles()),
             [
-                ("amount", &skewed(10.0, false)),
-                ("balance", &skewed(100.0, true)),
-                ("refund", &skewed(10.0, false))
+                ("amount", &skewed(10.0, BinnedSigns::Positive)),
+                ("balance", &skewed(100.0, BinnedSigns::Both)),
+                ("refund", &skewed(10.0, BinnedSigns::Positive)),
+                ("debit", &skewed(10.0, BinnedSigns::Negative))
             ]
         );
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_protocols::model::{ModelState, Progress, Tree};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::workload::{
-    BayesSpec, ColumnPart, ColumnRole, SkewedBins, TableSpec, TreeSpec,
+    BayesSpec, BinnedSigns, ColumnPart, ColumnRole, SkewedBins, TableSpec, TreeSpec,
 };
 use serde_json::{Value, json};
 
@@ -171,8 +171,9 @@ impl NumberBins {
     /// Returns `count` bins for a range whose upper end is `half`.
     fn skew(count: u32, bins: SkewedBins, half: f64) -> Self {
         let knee = bins.knee / half;
-        let high = libm::asinh(1.0 / knee);
-        let low = if bins.signed { -high } else { 0.0 };
+        let end = libm::asinh(1.0 / knee);
+        let low = if bins.signs == BinnedSigns::Positive { 0.0 } else { -end };
+        let high = if bins.signs == BinnedSigns::Negative { 0.0 } else { end };
         let find_edge = |bin| {
             let share = f64::from(bin) / f64::from(count);
             knee * libm::sinh(low + share * (high - low))

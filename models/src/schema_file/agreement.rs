@@ -249,10 +249,14 @@ impl SchemaJoin<'_> {
     fn join_columns(&mut self) -> (Vec<Column>, BTreeMap<String, ColumnTraits>) {
         let inputs: Vec<_> = self.files.iter().map(|(_, own)| own.adapt_inputs()).collect();
         let (mut columns, mut places) = (Vec::<CommonColumn<'_>>::new(), BTreeMap::new());
+        let names = inputs.iter().map(|inputs| inputs.iter().map(|(column, _)| &column.name));
+        let listed_apart = find_listed_apart(names, name_key);
         for (party, inputs) in inputs.iter().enumerate() {
             for (Column { name, kind }, traits) in inputs {
                 let own = PartyColumn { party, kind, traits: *traits };
-                let place = *places.entry(name_key(name)).or_insert(columns.len());
+                let key = Some(name_key(name)).filter(|key| !listed_apart.contains(key));
+                let place =
+                    *places.entry(key.unwrap_or_else(|| name.clone())).or_insert(columns.len());
                 match columns.get_mut(place) {
                     Some(column) => column.own.push(own),
                     None => columns.push(CommonColumn { name, own: vec![own] }),
@@ -470,13 +474,7 @@ impl SchemaJoin<'_> {
         // Each level with the number of parties that list it, and its place in the first one's
         // list.
         let mut all: BTreeMap<String, (&String, usize, usize)> = BTreeMap::new();
-        // Spellings that one party lists side by side are different levels.
-        let mut listed_apart = BTreeSet::new();
-        for (_, levels) in &own {
-            let mut seen = BTreeSet::new();
-            let meanings = levels.iter().map(|level| meaning(level));
-            listed_apart.extend(meanings.filter(|key| !seen.insert(key.clone())));
-        }
+        let listed_apart = find_listed_apart(own.iter().map(|(_, levels)| levels.iter()), meaning);
         for (_, levels) in &own {
             for (place, level) in levels.iter().enumerate() {
                 let key = Some(meaning(level)).filter(|key| !listed_apart.contains(key));
@@ -608,6 +606,19 @@ fn counterpart<'a>(text: &str, own: &[String], job: &'a [String]) -> Option<&'a 
     let mut theirs = job.iter().filter(|other| alike(text, other));
     let only = theirs.next().filter(|_| theirs.next().is_none())?;
     (own.iter().filter(|other| alike(other, only)).count() == 1).then_some(only)
+}
+
+/// Returns the keys that several texts of one list have. Their owner means different things by those texts.
+fn find_listed_apart<'a>(
+    lists: impl Iterator<Item = impl Iterator<Item = &'a String>>,
+    key: fn(&str) -> String,
+) -> BTreeSet<String> {
+    let mut shared = BTreeSet::new();
+    for texts in lists {
+        let mut seen = BTreeSet::new();
+        shared.extend(texts.map(|text| key(text)).filter(|key| !seen.insert(key.clone())));
+    }
+    shared
 }
 
 /// Levels without what people write differently.

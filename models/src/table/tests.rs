@@ -181,6 +181,7 @@ fn every_advice_can_be_followed() {
     // What a job asks of the first column: a number, or a date.
     let first = |bytes: &[u8], options: &ReadOptions| {
         let table = Table::parse_with(bytes, options)?;
+        table.position(&table.header()[0])?;
         for row in 0..table.rows() {
             match table.header()[0].as_str() {
                 "n" => drop(table.numbers(0)?.optional(row)?),

@@ -115,11 +115,10 @@ impl<'a> DerivedTimes<'a> {
 
     /// Returns the value in a row, or `None` if it is missing.
     pub(crate) fn get(&self, row: usize) -> Result<Option<f64>, LearnError> {
-        if self.part == TimePart::Hour
-            && let Cell::Text(text) = self.dates.table.cell(row, self.dates.position)
+        if let Cell::Text(text) = self.dates.table.cell(row, self.dates.position)
             && let Some(time) = dates::read_time_of_day(text)
         {
-            return Ok(Some(time.hour().into()));
+            return Ok((self.part == TimePart::Hour).then(|| time.hour().into()));
         }
         Ok(self.dates.get(row)?.and_then(|stamp| self.part.extract(stamp)))
     }

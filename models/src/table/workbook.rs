@@ -344,6 +344,10 @@ fn is_blank(cell: &Data) -> bool {
 fn text(cell: &Data) -> Option<String> {
     match cell {
         Data::Empty | Data::Float(_) => None,
+        // A time without a date is stored as a part of day 0.
+        Data::DateTime(days) if (0.0..1.0).contains(&days.as_f64()) => {
+            Some(cell.as_datetime()?.format("%H:%M:%S%.f").to_string())
+        }
         Data::DateTime(_) | Data::DateTimeIso(_) => {
             // An ods file has days without a time.
             let time = cell.as_datetime().or_else(|| Some(cell.as_date()?.into()))?;

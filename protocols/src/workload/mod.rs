@@ -70,7 +70,7 @@ pub use payments::{
     MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, PvSpec, QueryLimits,
 };
 #[doc(hidden)]
-pub use roles::SkewedBins;
+pub use roles::{BinnedSigns, SkewedBins};
 pub use roles::{ColumnRole, WeightBounds};
 pub use schema::{
     Column, ColumnKind, ColumnPart, MISSING_LEVEL, Missing, Quantity, RealTarget, Schema,

@@ -43,9 +43,23 @@ pub enum ColumnRole {
 pub struct SkewedBins {
     /// Magnitude from which the bins grow, in the column's unit. Limits: 2^-40 to 1 times half the column's range.
     pub knee: f64,
-    /// Whether half of the bins are for negative numbers. Otherwise these count as 0. Default: `false`.
+    /// The numbers that get bins. Others count as 0. Default: `positive`.
     #[serde(default)]
-    pub signed: bool,
+    pub signs: BinnedSigns,
+}
+
+/// The sides of 0 on which a skewed number has bins.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[doc(hidden)]
+pub enum BinnedSigns {
+    /// From 0 up.
+    #[default]
+    Positive,
+    /// From 0 down.
+    Negative,
+    /// Half of the bins on each side.
+    Both,
 }
 
 impl SkewedBins {
@@ -54,8 +68,8 @@ impl SkewedBins {
 
     /// Returns these bins.
     #[must_use]
-    pub const fn new(knee: f64, signed: bool) -> Self {
-        Self { knee, signed }
+    pub const fn new(knee: f64, signs: BinnedSigns) -> Self {
+        Self { knee, signs }
     }
 }
 

@@ -78,7 +78,7 @@ fn durations_are_hours_and_times_of_day_are_not() {
     for name in ["hours.xlsx", "hours.xls", "hours.ods"] {
         let table = Table::read(&locate(name)).unwrap();
         assert_eq!(read_column(&table, "lasted"), [36.0, 0.5, 0.0, 100.25], "{name}");
-        assert_eq!(table.text(1, 1), "1899-12-31 10:30:00", "{name}");
+        assert_eq!(table.text(1, 1), "10:30:00", "{name}");
         assert_eq!(table.notes(), ["the durations in column 1 are read as hours"], "{name}");
     }
     let table = Table::read(&locate("hours.parquet")).unwrap();

@@ -147,7 +147,7 @@ fn a_repeated_name_and_a_time_of_day_stop_nothing_and_skewed_amounts_keep_their_
             format!("train a.csv b.csv c.csv --target fraud --ignore Account --model {model}");
         let summary: Value = serde_json::from_str(&world.run(&format!("{line} --json"))).unwrap();
         assert!(summary["all_banks"]["joint"]["auc"].as_f64().unwrap() > 0.9, "{summary}");
-        assert_eq!(world.run("predict model.json a.csv").lines().count(), 601);
+        assert_eq!(world.run("predict model.json a.csv --alerts 3").lines().count(), 4);
     }
     let said = run_loudly(&world, "schema infer a.csv --target fraud");
     assert_says(&said, &["name = \"Time.hour\"", "Account is left out: its name appears twice"]);
@@ -168,10 +168,15 @@ fn counts_and_durations_identify_nobody_and_merged_spellings_are_named() {
     assert!(!said.contains("left out"), "{said}");
     assert_says(&said, &["\"1.1\" and \"1.10\" count as one", "\"A\" and \"a\" count as one"]);
 
-    let columns =
-        r#"columns = [{ name = "grade", kind = { category = { levels = ["A", "a"] } } }]"#;
+    let columns = r#"columns = [
+        { name = "grade", kind = { category = { levels = ["A", "a"] } } },
+        { name = "Grade", kind = "weekday" },
+    ]"#;
     for file in ["a.toml", "b.toml"] {
         world.write(file, &format!("target = \"fraud\"\nclasses = [\"0\", \"1\"]\n{columns}\n"));
     }
-    assert_says(&world.run("schema check a.toml b.toml"), &["levels = [\"A\", \"a\"]"]);
+    assert_says(
+        &world.run("schema check a.toml b.toml"),
+        &["levels = [\"A\", \"a\"]", "\"Grade\""],
+    );
 }
