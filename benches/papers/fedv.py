@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -28,15 +29,24 @@ BLOCKS = {
 }
 #: The settings of a job from flags, which the baselines repeat. Its batches grow with the rows.
 EPOCHS = 5
-BATCH = 1920
-SHORT_BATCH = 256
-LEARNING_RATE_PER_ROW = 0.05 / 256
+LEAST_BATCH = 256
+LEARNING_RATE_PER_ROW = 0.05 / LEAST_BATCH
 MOMENTUM = 0.5
 L2 = 1e-3
 
 
-def train_securely(setup: Setup, table: pd.DataFrame, epochs: int) -> tuple[Cost, pd.DataFrame]:
-    """Returns the cost of a job from the alignment on, and its scores of the rows of fold 0."""
+@dataclass(frozen=True)
+class SecureRun:
+    """A job from the alignment on."""
+
+    cost: Cost
+    #: The scores of the rows of fold 0.
+    scores: pd.DataFrame
+    #: Its batches, with those of the scoring.
+    batches: int
+
+
+def train_securely(setup: Setup, table: pd.DataFrame, epochs: int) -> SecureRun:
     hidden = table.assign(**{TARGET: table[TARGET].astype("Int64").mask(table["fold"] == 0)})
     files = {party: setup.folder / f"{party}.csv" for party in BLOCKS}
     for party, columns in BLOCKS.items():
@@ -49,7 +59,8 @@ def train_securely(setup: Setup, table: pd.DataFrame, epochs: int) -> tuple[Cost
     with setup.deploy() as deployment:
         job = ["--vertical", *schemas, "--model", "logistic", "--rounds", str(epochs)]
         cost = deployment.run_job(job, files, ["--scores", str(scores)])
-    return cost, pd.read_csv(scores)
+        (status,) = deployment.services.read("/v1/jobs")
+    return SecureRun(cost, pd.read_csv(scores), status["rounds"])
 
 
 def train_in_clear(table: pd.DataFrame, batch: int) -> float:
@@ -69,9 +80,9 @@ def train_in_clear(table: pd.DataFrame, batch: int) -> float:
     return float(roc_auc_score(labels[is_test], features[is_test] @ weights))
 
 
-def measure_baselines(setup: Setup) -> Any:
+def measure_baselines(setup: Setup, batch: int) -> Any:
     """Returns the report of `vertical_compare`."""
-    flags = ["--test"] if setup.is_short else ["--batch", str(BATCH)]
+    flags = ["--test"] if setup.is_short else ["--batch", str(batch)]
     line = [str(setup.baselines), *flags, "--json"]
     return json.loads(subprocess.run(line, stdout=subprocess.PIPE, check=True).stdout)
 
@@ -79,15 +90,19 @@ def measure_baselines(setup: Setup) -> Any:
 def run(setup: Setup) -> Result:
     table = pd.read_csv(DATA / "credit_default.csv.gz", nrows=1500 if setup.is_short else None)
     show_progress("FedV: our job")
-    cost, scores = train_securely(setup, table, EPOCHS)
-    longer_cost, _ = train_securely(setup, table, 2 * EPOCHS)
+    usual = train_securely(setup, table, EPOCHS)
+    longer = train_securely(setup, table, 2 * EPOCHS)
+    cost = usual.cost
+    scores = usual.scores
     labels = table.set_index("id")[TARGET][scores["id"]]
     linear, stacked = (roc_auc_score(labels, scores[name]) for name in ("linear", "1"))
     show_progress("FedV: the baselines")
-    report = measure_baselines(setup)
     trained = int((table["fold"] != 0).sum())
-    batch = SHORT_BATCH if setup.is_short else BATCH
-    batches = trained // batch * EPOCHS
+    batches = longer.batches - usual.batches
+    # Batches at least double, or stay as they are.
+    batch = trained * EPOCHS // batches
+    batch = batch if batch >= 2 * LEAST_BATCH else LEAST_BATCH
+    report = measure_baselines(setup, batch)
     factor = batches * batch / report["rows_per_batch"]
     costs = {
         scheme["name"]: Cost(scheme["ms_per_batch"] / 1000, scheme["bytes_per_batch"]) * factor
@@ -96,7 +111,7 @@ def run(setup: Setup) -> Result:
     published, paillier = costs["fedv-published"], costs["hardy-paillier"]
     # The aggregator receives the columns, and forwards them.
     columns = Cost(0, 2 * report["static_bytes_once"] * len(table) / report["rows"])
-    training = longer_cost - cost + columns
+    training = longer.cost - cost + columns
     clear = train_in_clear(table, batch)
     rows = [
         Row(
