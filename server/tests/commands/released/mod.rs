@@ -19,6 +19,7 @@
 //! `format-6-0.8.0` has a bank with dated budgets, a successor with its jobs, and two model files with their scores.
 //! `format-6-0.9.0` has a forest that a bank has retired, a second authority that has charged it and accepted a loss, and a bank in a job.
 //! `format-6-faded-lifts` has a payments model of format 3, with its scores.
+//! `format-6-surveys` has vertical trees of edition 3, and naive Bayes with skewed bins, with their scores.
 //! `format-6-succeeded` has a successor, and a bank that has retired one authority and followed the move of another.
 //! The modules `history` and `external` have the records that such a fleet does not write.
 
@@ -143,6 +144,18 @@ fn a_payments_model_with_faded_lifts_keeps_its_scores() -> Result<()> {
     tar(&["-xzf", &fixture("6-faded-lifts")], folder.folder())?;
     let stored = std::fs::read_to_string(folder.path("scores.csv"))?;
     assert_eq!(folder.run("predict model.json new.csv bank1.csv bank2.csv bank3.csv"), stored);
+    Ok(())
+}
+
+#[test]
+fn models_with_surveys_and_skewed_bins_keep_their_scores() -> Result<()> {
+    let folder = Testbed::new(crate::test_program());
+    tar(&["-xzf", &fixture("6-surveys")], folder.folder())?;
+    let firms = "lender-june.csv bureau-june.csv network-june.csv";
+    for (model, tables) in [("surveys", firms), ("skewed", "new.csv")] {
+        let stored = std::fs::read_to_string(folder.path(&format!("{model}.csv")))?;
+        assert_eq!(folder.run(&format!("predict {model}.json {tables}")), stored);
+    }
     Ok(())
 }
 
