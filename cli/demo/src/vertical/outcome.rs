@@ -418,8 +418,10 @@ pub(super) fn read_scores(
     let path = holder.scores();
     let table = Table::read(&path)
         .with_context(|| format!("cannot read the scores in {}", path.display()))?;
+    // Trees add the partners' summed score.
+    let has_others = table.header().last().is_some_and(|name| name == "(others)");
     ensure!(
-        table.header().len() == outputs + 2,
+        table.header().len() == outputs + 2 + usize::from(has_others),
         "{} has an unexpected number of columns",
         path.display()
     );
