@@ -41,7 +41,7 @@ const EDIT_SCHEMAS: &str = "to edit the schemas, write one for each table (`quor
 pub(super) struct Bank {
     /// The name of its party, which allows only a few characters.
     pub(super) name: String,
-    /// What tables of results call it.
+    /// Its name in tables of results.
     pub(super) title: String,
     /// The table as the user knows it.
     pub(super) label: String,

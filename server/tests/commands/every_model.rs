@@ -33,7 +33,9 @@ fn check_table(world: &Testbed, flags: &str) {
     let lines = Vec::from_iter(table.lines().skip(1).map(|line| {
         Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()))
     }));
-    let header = Vec::from_iter(lines[0].iter().copied().filter(|heading| *heading != "AP sealed"));
+    let is_common = |heading: &&str| !["AP sealed", "AP adapted"].contains(heading);
+    let header = Vec::from_iter(lines[0].iter().copied().filter(is_common));
+    let has_margins = flags.starts_with(BANKS) && flags.contains("--model svm");
     let expected = [
         "bank",
         "rows",
@@ -42,7 +44,7 @@ fn check_table(world: &Testbed, flags: &str) {
         "AP joint",
         "AUC alone",
         "AUC joint",
-        "mean score",
+        if has_margins { "mean margin" } else { "mean score" },
         "true rate",
     ];
     assert_eq!(header, expected, "{flags}");
@@ -57,7 +59,8 @@ fn check_table(world: &Testbed, flags: &str) {
         [1, 2].map(|at| banks.iter().map(|line| count(line, at)).sum::<f64>()),
         [1, 2].map(|at| count(all, at))
     );
-    assert_eq!(all[all.len() - 1], format!("{:.4}", count(all, 2) / count(all, 1)), "{flags}");
+    let rate = lines[0].iter().position(|heading| *heading == "true rate").unwrap();
+    assert_eq!(all[rate], format!("{:.4}", count(all, 2) / count(all, 1)), "{flags}");
     assert!(
         lines[1..].iter().all(|line| (1..lines[0].len()).all(|at| count(line, at).is_finite())),
         "{flags}: {table}"
@@ -67,8 +70,9 @@ fn check_table(world: &Testbed, flags: &str) {
         "{said}"
     );
     let lead = count(all, 4) - count(all, 3);
+    let loses = (lead < 0.0) != said.contains("The verdict compares the models within each bank");
     assert!(
-        lead.abs() < 0.002 || said.contains("does no better") == (lead < 0.0),
+        lead.abs() < 0.002 || said.contains("does no better") == loses,
         "{flags}: {table}{said}"
     );
 }

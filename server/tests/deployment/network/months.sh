@@ -18,7 +18,7 @@ store="--store store --store-key key"
 set_day() { echo "+$(($(date -ud "$1 04:00" +%s) - $(LD_PRELOAD='' date +%s)))" >clock.new && mv clock.new clock; }
 on() { (cd "$top/$1" && shift && "$@" 2>>log); }
 # Prints the command of the manual's page $1 that begins with $2.
-read_manual() { grep -o -m 1 -- "quorate $2[^\`]*" <(grep -v '`' "$DOCS/$1.md"); }
+read_manual() { grep -o -m 1 -- "quorate $2[^\`]*" <(grep -v '`' "$DOCS/$1.md" | sed -z 's/\\\n//g'); }
 retry() { for _ in $(seq 600); do "$@" >/dev/null && return; sleep 0.2; done; false; }
 
 # certify NAME EXTENSIONS [ISSUER] prints a new certificate and its key. A root stays in the folder `ca`.
@@ -123,11 +123,11 @@ stop auth-2 -KILL; rm -r auth-2; authorities="auth-1 auth-3"
 start auth-3
 on auth-3 quorate join --store store <agg.invite
 stop agg
-retire=$(read_manual recovery 'join --store DIR --retire' | sed 's/--store DIR//; s/NEW.invite//')
+retire=$(read_manual recovery 'join --store store --retire' | sed 's/--store store//; s/[^ ]*invite$//')
 introduce auth-3 $retire
 stop auth-3
-on auth-1 quorate token create successor --role observer --store store >auth-3/OTHER.token
-on auth-3 $(read_manual recovery 'authority succeed' | sed 's/--store DIR//') $store --rollback-guard guard
+on auth-1 quorate token create successor --role observer --store store >auth-3/auth-1.token
+on auth-3 $(read_manual recovery 'authority succeed' | sed 's/--store .*guard"//') $store --rollback-guard guard
 start auth-3; start agg
 cp -a bank-1/store backup
 run_month 2031-03
