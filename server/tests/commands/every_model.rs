@@ -69,10 +69,11 @@ fn check_table(world: &Testbed, flags: &str) {
         said.lines().last().unwrap().starts_with("In average precision, the joint model is"),
         "{said}"
     );
-    let lead = count(all, 4) - count(all, 3);
-    let loses = (lead < 0.0) != said.contains("The verdict compares the models within each bank");
+    // The verdict weighs each bank's lead by its cases.
+    let leads = banks.iter().map(|line| count(line, 2) * (count(line, 4) - count(line, 3)));
+    let lead = leads.sum::<f64>() / count(all, 2);
     assert!(
-        lead.abs() < 0.002 || said.contains("does no better") == loses,
+        lead.abs() < 0.002 || said.contains("does no better") == (lead < 0.0),
         "{flags}: {table}{said}"
     );
 }
