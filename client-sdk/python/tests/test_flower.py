@@ -697,9 +697,21 @@ def test_every_allowed_fraction_gives_the_result_of_flower(
     fraction_train, fraction_evaluate, q, tmp_path
 ):
     def run(wrap, mods):
+        client = ClientApp(mods=mods)
+
+        @client.train()
+        def train(message, context):
+            weights = message.content["arrays"]["w"].numpy() + context.node_id
+            return reply_with(message, weights, rows=context.node_id)
+
+        @client.evaluate()
+        def evaluate(message, context):
+            metrics = MetricRecord({"loss": context.node_id / 4, "num-examples": context.node_id})
+            return Message(RecordDict({"metrics": metrics}), reply_to=message)
+
         strategy = FedAvg(fraction_train=fraction_train, fraction_evaluate=fraction_evaluate)
         start = ArrayRecord({"w": Array(np.zeros(3))})
-        result = wrap(strategy).start(Here(app(mods), banks(q, tmp_path, 3)), start, 1)
+        result = wrap(strategy).start(Here(client, banks(q, tmp_path, 3)), start, 1)
         losses = [metrics["loss"] for metrics in result.evaluate_metrics_clientapp.values()]
         return [*(value for array in result.arrays.values() for value in array.numpy()), *losses]
 
