@@ -9,6 +9,7 @@ use anyhow::{Context as _, bail, ensure};
 use quorate_client::api::Hex32;
 use quorate_client::learn::data::Table;
 use quorate_client::vertical::replay::model_hash;
+use quorate_client::vertical::trees::OTHERS;
 use quorate_protocols::fedv::CARD;
 use quorate_protocols::workload::{LabelPrivacy, VerticalModel, VerticalSpec};
 use serde_json::{Value, json};
@@ -419,7 +420,7 @@ pub(super) fn read_scores(
     let table = Table::read(&path)
         .with_context(|| format!("cannot read the scores in {}", path.display()))?;
     // Trees add the partners' summed score.
-    let has_others = table.header().last().is_some_and(|name| name == "(others)");
+    let has_others = table.header().last().is_some_and(|name| name == OTHERS);
     ensure!(
         table.header().len() == outputs + 2 + usize::from(has_others),
         "{} has an unexpected number of columns",
