@@ -94,7 +94,13 @@ def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
 
             # As after `--retain`.
             binary.run("job", "delete", training.id, "--yes", "--aggregator", q.aggregator_url)
-            with quorate.Job(network._open.core, training.id).scorer() as scorer:
+            kept = quorate.Job(network._open.core, training.id)
+            # The first token closes the aggregator.
+            store = f"--store={q._folder.name}/aggregator"
+            token = binary.run("token", "create", "scorer", store, "--role=creator")
+            with pytest.raises(quorate.Refused):
+                kept.scorer()
+            with kept.scorer(token) as scorer:
                 for row in range(len(new)):
                     until_now = new[: row + 1].assign(history_only=[1] * row + [0])
                     lines = scorer.score(until_now, timeout=600)
