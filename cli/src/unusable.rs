@@ -14,7 +14,7 @@ const LEAST_ROWS: usize = 100;
 #[derive(Debug, Args)]
 pub(super) struct UnusableLimits {
     /// Maximum fraction of a column's values that may be outside the model's range or categories. Cells that cannot be read
-    /// count too, and so do gaps in numbers that had none. An empty column counts as 1, and `model evaluate` also counts missing
+    /// count too, and so do gaps in a column that had none. An empty column counts as 1, and `model evaluate` also counts missing
     /// labels. The flag also limits the rows that get no score. Beyond it, the command fails.
     /// Repeat the flag to give a column its own limit, such as `merchant=0.9`.
     #[arg(long, alias = "lose", value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]

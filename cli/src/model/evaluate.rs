@@ -23,7 +23,7 @@ use quorate_client::result_file::write_result;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
 use quorate_protocols::text::Clean;
-use quorate_protocols::workload::{ColumnKind, DEFAULT_CODE};
+use quorate_protocols::workload::DEFAULT_CODE;
 use quorate_service::say;
 use quorate_service::warning;
 use serde_json::{Value, json};
@@ -97,12 +97,11 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     [table.notes(), &doubts, &notes, &lost].concat().iter().for_each(|n| warning!("{n}"));
     let (column, missing) = (schema.target.clone(), rows.rows - rows.count());
     losses.push(UnusableValues { column, rows: rows.rows, missing, ..UnusableValues::default() });
-    let complete =
-        schema.columns.iter().filter(|own| matches!(own.kind, ColumnKind::Numeric { .. }));
     // Without a limit of their own, --check leaves empty labels to a person.
     let judges_labels = args.check && args.against.is_none() && !args.limits.names(&schema.target);
     let target = (!judges_labels).then_some(&*schema.target);
-    let complete: Vec<&str> = complete.map(|own| &*own.name).chain(target).collect();
+    let mut complete = model.list_complete_columns()?;
+    complete.extend(target);
     let file = args.rows.display();
     let remedy = "correct the export, or map its labels with --schema";
     ensure!(rows.count() > 0, "{file} has no row with a label of the model; {remedy}");

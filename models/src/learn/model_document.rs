@@ -8,6 +8,7 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::text::listed;
 use quorate_protocols::wire::Name;
+use quorate_protocols::workload::ColumnKind;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
@@ -53,6 +54,10 @@ pub struct Provenance {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub zoned_times: BTreeMap<String, bool>,
+    /// The categories without a gap at any party, if `quorate train` has seen all tables.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub complete_categories: Vec<String>,
     /// The joint model, if one party has adapted it to its own table.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -144,6 +149,19 @@ impl ModelDocument {
         if let Some(origin) = &mut self.provenance.origin {
             origin.model = companions.continues;
         }
+    }
+
+    /// Returns the columns that are known to have had no gaps in the training.
+    ///
+    /// # Errors
+    /// As [`ModelFile::schema`].
+    #[doc(hidden)]
+    pub fn list_complete_columns(&self) -> Result<Vec<&str>, LearnError> {
+        let columns = self.schema()?.columns.iter();
+        // Inference gives this kind only to a column without gaps.
+        let numbers = columns.filter(|column| matches!(column.kind, ColumnKind::Numeric { .. }));
+        let names = numbers.map(|column| &column.name).chain(&self.provenance.complete_categories);
+        Ok(names.map(String::as_str).collect())
     }
 
     /// What readers must know of the tables behind the job, as a sentence.

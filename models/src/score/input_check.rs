@@ -94,6 +94,13 @@ impl InputCheck {
         is_doubtful
     }
 
+    /// Counts the gaps of the `complete` columns as broken cells. A column's gaps include its unreadable cells.
+    pub(crate) fn count_gaps(&mut self, complete: &[&str]) {
+        for loss in self.losses.iter().filter(|loss| complete.contains(&loss.column.as_str())) {
+            self.broken_cells.insert(loss.column.clone(), loss.missing);
+        }
+    }
+
     /// Notes that `count` of so many `rows` cannot be scored, and why the `first` cannot.
     pub(crate) fn count_unusable(&mut self, count: usize, rows: usize, first: Option<String>) {
         let describe = |why| {

@@ -68,6 +68,7 @@ impl ScoredTable {
             })
         });
         let (data, mut check) = rows?;
+        check.count_gaps(&model.list_complete_columns()?);
         let more = std::mem::replace(&mut check.warnings, warnings);
         if !check.check_signs(&table, own) {
             let (losses, warnings): (Vec<_>, Vec<_>) =

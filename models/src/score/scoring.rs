@@ -1,6 +1,6 @@
 //! Rows that a finished model scores, read in the same way for the command line, programs and pipelines.
 
-use quorate_protocols::workload::{ColumnKind, Schema};
+use quorate_protocols::workload::Schema;
 
 use super::input_check::InputCheck;
 use crate::error::LearnError;
@@ -50,19 +50,12 @@ pub(super) fn read_and_check(
     let mut check = InputCheck::new(table, schema, read.losses, find_reaches(&read.data));
     check.warnings = [table.notes(), &units, &absent, &check.warnings].concat();
     check.broken_cells = read.unreadable;
-    for loss in &check.losses {
-        let column = schema.columns.iter().find(|column| column.name == loss.column);
-        // Inference gives this kind only to a column without gaps.
-        if column.is_some_and(|column| matches!(column.kind, ColumnKind::Numeric { .. })) {
-            check.broken_cells.insert(loss.column.clone(), loss.missing);
-        }
-    }
     Ok((read.data, check))
 }
 
 #[cfg(test)]
 mod tests {
-    use quorate_protocols::workload::{Column, Missing, Quantity};
+    use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
 
     use super::*;
 
@@ -90,8 +83,9 @@ mod tests {
     #[test]
     fn unreadable_cells_and_new_gaps_are_broken_but_known_gaps_are_not() {
         let rows = "5,30\n,33\nopen,\n7,old\n8,41\n9,42\n";
-        let broken = check(rows, &["amount", "age"]).unwrap().broken_cells;
-        assert_eq!(broken, [("amount".to_owned(), 2), ("age".to_owned(), 1)].into());
+        let mut found = check(rows, &["amount", "age"]).unwrap();
+        found.count_gaps(&["amount"]);
+        assert_eq!(found.broken_cells, [("amount".to_owned(), 2), ("age".to_owned(), 1)].into());
         assert!(check(rows, &["amount"]).unwrap_err().to_string().contains("old"));
     }
 

@@ -139,6 +139,24 @@ fn every_scorer_names_other_units_signs_and_unreadable_rows_and_obeys_the_limit(
 }
 
 #[test]
+fn gaps_in_a_category_are_broken_only_if_no_bank_had_any() {
+    let world = copy_all_examples();
+    let empty_from =
+        |file, column, first| change_column(&read(&world, file), column, first, |_| String::new());
+    let last_row = read(&world, "bank-3-may.csv").lines().count() - 2;
+    world.write("bank-3-may.csv", &empty_from("bank-3-may.csv", "sex", last_row));
+    world.run(&format!("train {BANKS} --exact --rounds 3"));
+    world.run("model adapt model.json bank-1-may.csv --out adapted.json");
+    world.write("known.csv", &empty_from("bank-1-june.csv", "sex", 10));
+    world.write("new.csv", &empty_from("bank-1-june.csv", "channel", 10));
+    for command in ["predict model.json", "predict adapted.json", "model evaluate model.json"] {
+        world.run(&format!("{command} known.csv --max-unusable-share 0.1"));
+        let error = world.fail(&format!("{command} new.csv --max-unusable-share 0.1"));
+        assert_says(&error, &["column channel", "Correct the export"]);
+    }
+}
+
+#[test]
 fn a_vertical_model_names_the_true_cause_and_scores_whom_a_partner_lacks() {
     let world = copy_examples();
     let (train, bureau) = (format!("train {FIRMS} --rounds 4"), read(&world, "bureau.csv"));

@@ -412,7 +412,13 @@ impl<'a> Adapter<'a> {
             noise: None,
         };
         let adapted = Some(Adaptation { job: joint.job, model: joint.hash().into(), kept });
-        Ok(ModelDocument { file, provenance: Provenance { adapted, ..Provenance::default() } })
+        let provenance = Provenance {
+            adapted,
+            zoned_times: joint.provenance.zoned_times.clone(),
+            complete_categories: joint.provenance.complete_categories.clone(),
+            ..Provenance::default()
+        };
+        Ok(ModelDocument { file, provenance })
     }
 }
 
