@@ -176,9 +176,10 @@ mod tests {
             ("data-set = [[1]]", "line 1: data-set must be a string or a list"),
             ("config = \"x\"", "line 1: config is not a setting"),
             ("store = ", "line 1"),
+            ("\ndatabase = postgres://u:horse@h/d", "line 2 is not valid TOML"),
         ] {
             let refused = of("authority", text, "").unwrap_err();
-            assert!(refused.contains(why), "{text}: {refused}");
+            assert!(refused.contains(why) && !refused.contains("horse"), "{text}: {refused}");
         }
     }
 

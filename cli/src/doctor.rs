@@ -18,8 +18,8 @@ use quorate_runtime::accountant::Accountant;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::joining::peek_services;
 use quorate_runtime::internal::{
-    CertificateFiles, find_client_certificate, has_terms, inspect_store, is_behind, is_claimed,
-    is_standing_by, is_unclaimed_copy, peek_is_behind,
+    CertificateFiles, find_client_certificate, has_shared_rows, has_terms, inspect_store,
+    is_behind, is_claimed, is_standing_by, is_unclaimed_copy, peek_is_behind,
 };
 use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind};
 use quorate_runtime::service::Service;
@@ -125,7 +125,7 @@ async fn of_service(args: &DoctorArgs) -> anyhow::Result<Vec<Finding>> {
                     "start the service; if it stops again, read the end of its log",
                 ),
             )];
-            if let Some(store) = args.whose.folder() {
+            if let Some(store) = args.whose.folder().filter(|store| !has_shared_rows(store)) {
                 findings.extend(of_store(store, &args.store_args).await?.err());
             }
             return Ok(findings);

@@ -29,9 +29,9 @@ pub use crate::services::certificates::{
     use_client_certificate,
 };
 pub use crate::store::internal::{
-    check_integrity, claim_folder, find_orphaned_token, has_terms, inspect_store, is_claimed,
-    is_declared_restored, is_standing_by, is_unclaimed_copy, lacks_guard, note_first_location,
-    read_page,
+    check_integrity, claim_folder, find_orphaned_token, has_shared_rows, has_terms, inspect_store,
+    is_claimed, is_declared_restored, is_standing_by, is_unclaimed_copy, lacks_guard,
+    note_first_location, read_page,
 };
 pub use crate::store::owner::StoreOwner;
 pub use crate::store::seal::FirstSealing;

@@ -201,7 +201,11 @@ impl Blobs {
     pub(super) async fn probe(&self) -> Result<(), StoreError> {
         let (probe, few) = (ObjectPath::from("probe/health"), Bytes::from_static(b"quorate"));
         let written = tokio::time::timeout(PROBED, self.inner.files.put(&probe, few.into())).await;
-        written.map_err(|_| StoreError::Interrupted)??;
+        let late = |_| object_store::Error::Generic {
+            store: "S3",
+            source: "a write has timed out".into(),
+        };
+        written.map_err(late)??;
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use sqlx::Connection as _;
 
 use super::detectors::location;
 use super::folder::connect;
-use super::{DATABASE, LOCK, Store, StoreError, StoreOptions, StoreUse, TERM_FILE};
+use super::{BLOBS, DATABASE, LOCK, MOVED, Store, StoreError, StoreOptions, StoreUse, TERM_FILE};
 
 /// The empty file that a standby touches after each poll.
 pub(super) const STANDBY_FILE: &str = "standby";
@@ -21,6 +21,12 @@ const STANDBY_SILENCE: Duration = Duration::from_secs(5);
 pub fn find_orphaned_token(dir: &Path) -> Option<PathBuf> {
     let has_rows = fs::metadata(dir.join(DATABASE)).is_ok_and(|own| own.len() > 0);
     Some(dir.join("operator.token")).filter(|token| !has_rows && token.exists())
+}
+
+/// Returns whether the service of `dir` keeps its rows in PostgreSQL. A folder that has lost its database still has its chunks.
+#[must_use]
+pub fn has_shared_rows(dir: &Path) -> bool {
+    dir.join(MOVED).exists() || ![DATABASE, BLOBS].iter().any(|name| dir.join(name).exists())
 }
 
 /// Returns whether `dir` belongs to an authority whose rows are in PostgreSQL.

@@ -28,6 +28,8 @@
 
 #[cfg(feature = "shared")]
 mod acknowledged;
+#[cfg(feature = "shared")]
+mod address_checks;
 #[cfg(not(feature = "shared"))]
 mod alone;
 mod audit_log;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use object_store::ObjectStore;
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::AmazonS3Builder;
 use object_store::client::HttpError;
 use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
@@ -24,6 +24,9 @@ use sqlx::pool::PoolConnection;
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
 use sqlx::{Connection as _, PgConnection, PgTransaction, Postgres, Row as _, SqlSafeStr as _};
 
+use super::address_checks::{
+    check_database_address, find_endpoint, find_settings_fault, split_bucket_address,
+};
 use super::blobs::BucketClients;
 use super::database_tls::{apply_tls_settings, forget_certificates, keep_driver_parameters};
 use super::db::{Conn, Db, FACTS};
@@ -99,6 +102,7 @@ pub(super) struct DatabaseAddress {
 
 impl DatabaseAddress {
     pub(super) fn parse(url: &str) -> Result<Self, StoreError> {
+        check_database_address(url)?;
         check_single_host(url)?;
         let (url, limit) = split_connection_limit(url);
         let (url, is_synchronous) = split_replication_setting(&url);
@@ -201,10 +205,14 @@ impl SharedDatabase {
         Err(error)
     }
 
-    /// Returns why a new connection fails, if it does.
+    /// Returns why a new connection or its first write fails, if it does.
     pub(super) async fn find_outage(&self) -> Option<String> {
         let options = self.rows.connect_options();
-        match tokio::time::timeout(PING, PgConnection::connect_with(&options)).await {
+        let connect_and_write = async {
+            let mut connection = PgConnection::connect_with(&options).await?;
+            settle_facts(&mut connection).await.map(|()| connection)
+        };
+        match tokio::time::timeout(PING, connect_and_write).await {
             Ok(Ok(connection)) => {
                 drop(tokio::time::timeout(PING, connection.close()).await);
                 None
@@ -323,7 +331,10 @@ pub(super) async fn check_sessions(
     let connect = async || {
         let connected = tokio::time::timeout(CONNECTS, PgConnection::connect_with(options)).await;
         let connected = connected.map_err(|_| failed("it does not answer".to_owned()))?;
-        connected.map_err(|error| failed(error.to_string()))
+        // With an encoded colon, the password is part of the user's name, which the server quotes.
+        let user = options.get_username();
+        let shown_user = user.split(':').next().unwrap_or_default();
+        connected.map_err(|error| failed(error.to_string().replace(user, shown_user)))
     };
     let (mut one, mut other) = (connect().await?, connect().await?);
     let ask = async {
@@ -395,11 +406,7 @@ async fn settle_facts(db: &mut PgConnection) -> Result<(), sqlx::Error> {
 /// The bucket of a shared store's vectors; credentials and region come from the variables that all tools read
 /// (`AWS_ACCESS_KEY_ID` and others).
 pub(super) fn bucket(places: &Places) -> Result<BucketClients, StoreError> {
-    let place = places.vectors.strip_prefix("s3://").unwrap_or_default();
-    let (name, prefix) = place.split_once('/').unwrap_or((place, ""));
-    if name.is_empty() {
-        return Err(StoreError::BadPlace(places.vectors.clone()));
-    }
+    let (name, prefix) = split_bucket_address(&places.vectors)?;
     // Whoever waits here asks again.
     let retry =
         RetryConfig { backoff: BackoffConfig::default(), max_retries: 4, retry_timeout: LONGEST };
@@ -408,9 +415,10 @@ pub(super) fn bucket(places: &Places) -> Result<BucketClients, StoreError> {
     for (key, value) in &places.settings {
         builder = builder.with_config(key.to_ascii_lowercase().parse()?, value);
     }
-    let endpoints = [AmazonS3ConfigKey::S3Endpoint, AmazonS3ConfigKey::Endpoint];
-    let endpoint = endpoints.iter().find_map(|key| builder.get_config_value(key));
-    if endpoint.is_some_and(|url| url.starts_with("http://")) {
+    if let Some(fault) = find_settings_fault(&builder) {
+        return Err(StoreError::NoBucket(places.vectors.clone(), fault));
+    }
+    if find_endpoint(&builder).is_some_and(|url| url.starts_with("http://")) {
         // Whoever names such an address has a network of their own for it.
         builder = builder.with_allow_http(true);
     }

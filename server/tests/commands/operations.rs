@@ -165,7 +165,8 @@ mod external {
             (Postgres::start(), Bucket::start(), Testbed::new(test_program()));
         let authority = world.serve("a", "authority --name a --store a");
         let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
-        command.args(["--database", &postgres.database(), "--vectors", &bucket.url()]);
+        let database = postgres.database();
+        command.args(["--database", &database, "--vectors", &bucket.url()]);
         let url = world.serve_command("agg", command.envs(bucket.settings()));
         let collector = world.run("token create prometheus --role metrics --store agg");
         let creator = world.run("token create anna --role creator --store agg");
@@ -198,6 +199,17 @@ mod external {
         assert!(found.contains("the bucket") && !found.contains("PostgreSQL"), "{found}");
         bucket.resume();
         wait_until("the bucket's return", || !show().contains("bucket"));
+
+        let forbid_writes = "ALTER ROLE postgres SET default_transaction_read_only = on;
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'quorate'";
+        crate::external::run_sql(&database, forbid_writes);
+        let found = world.fail("doctor --store agg");
+        assert!(found.contains("PostgreSQL") && found.contains("read-only transaction"), "{found}");
+
+        // A replica's folder has no database of its own, which is no loss.
+        world.kill("agg");
+        let found = world.fail("doctor --store agg");
+        assert!(found.contains("NOT_RUNNING") && !found.contains("STORE_CLOSED"), "{found}");
     }
 
     #[test]

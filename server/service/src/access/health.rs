@@ -124,8 +124,8 @@ async fn doctor(State(guard): State<Arc<AccessGuard>>) -> Answer<Json<Checkup>> 
 fn describe_database_outage(cause: &str) -> Finding {
     Finding::problem(
         "STORE_UNAVAILABLE",
-        &format!("the PostgreSQL database does not respond: {cause}"),
-        "check that it runs, and that this machine reaches it (--database); jobs then resume by themselves",
+        &format!("the PostgreSQL database cannot be used: {cause}"),
+        "check that it runs, and that this machine may reach and write it (--database); jobs then resume by themselves",
     )
 }
 
@@ -243,22 +243,31 @@ impl AccessGuard {
 
     /// Returns the finding for a store whose write has failed with this `error`.
     async fn describe_outage(&self, error: &StoreError) -> Finding {
-        let mut part = "the store";
-        let mut remedy = "check the free space, the quotas and the permissions of the store and of its rollback guard";
-        if self.store.is_shared() {
-            if let Some(cause) = self.store.find_database_outage().await {
-                return describe_database_outage(&cause);
-            }
-            if matches!(error, StoreError::Blob(_) | StoreError::NoBucket(..)) {
-                part = "the bucket";
-                remedy = "check that it runs, and that this machine reaches it (--vectors); jobs then resume by themselves";
-            } else {
-                part = "the PostgreSQL database or the bucket";
-                remedy = "check that both run, and that this machine reaches them (--database, --vectors)";
-            }
+        let problem = |what: String, remedy| Finding::problem("STORE_UNAVAILABLE", &what, remedy);
+        if !self.store.is_shared() {
+            let remedy = "check the free space, the quotas and the permissions of the store and of its rollback guard";
+            return problem(format!("the store does not accept writes: {error}"), remedy);
         }
-        let what = format!("{part} does not accept writes: {error}");
-        Finding::problem("STORE_UNAVAILABLE", &what, remedy)
+        if let Some(cause) = self.store.find_database_outage().await {
+            return describe_database_outage(&cause);
+        }
+        let bucket_cause = match error {
+            StoreError::Blob(_) | StoreError::NoBucket(..) | StoreError::WrongBucket { .. } => {
+                Some(error.to_string())
+            }
+            _ => self.store.blobs().find_outage().await,
+        };
+        match (bucket_cause, error) {
+            (Some(cause), _) => problem(
+                format!("the bucket does not accept writes: {cause}"),
+                "check that it runs, and that this machine may reach and write it (--vectors); jobs then resume by themselves",
+            ),
+            (None, StoreError::Interrupted) => problem(
+                "a write to the PostgreSQL database has timed out".to_owned(),
+                "look in pg_stat_activity for a transaction that holds a lock; jobs resume by themselves when it ends",
+            ),
+            (None, error) => describe_database_outage(&error.to_string()),
+        }
     }
 
     /// Returns whether the store seems to accept no writes, without trying one.

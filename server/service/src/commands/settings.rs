@@ -10,7 +10,7 @@ use std::path::Path;
 use anyhow::{Context as _, anyhow, bail};
 use clap::builder::ValueRange;
 use clap::{Arg, ArgAction};
-use quorate_protocols::internal::{decode_text, shorten_toml_error};
+use quorate_protocols::internal::decode_text;
 use toml::{Spanned, Value};
 
 /// The flag that names the file.
@@ -67,12 +67,13 @@ pub fn arguments(
 ) -> anyhow::Result<Vec<OsString>> {
     let settings: BTreeMap<Spanned<String>, Spanned<Value>> =
         toml::from_str(text).map_err(|error| {
-            let whole = error.to_string();
-            anyhow!(shorten_toml_error(&whole, error.message()).unwrap_or(whole))
+            // The parser's own text quotes the line, which can hold a password.
+            let place = find_line(text, error.span().unwrap_or_default().start);
+            anyhow!("line {place} is not valid TOML: {:.200}", error.message().trim_end())
         })?;
     let mut line = Vec::new();
     for (key, value) in &settings {
-        let place = text.get(..key.span().start).unwrap_or_default().matches('\n').count() + 1;
+        let place = find_line(text, key.span().start);
         let name = key.get_ref().as_str();
         let Some(arg) = flags(command).find(|arg| flag_names(arg).any(|known| known == name))
         else {
@@ -119,6 +120,11 @@ pub fn arguments(
         }
     }
     Ok(line)
+}
+
+/// Returns the number of the line that holds a byte of `text`.
+fn find_line(text: &str, offset: usize) -> usize {
+    text.get(..offset).unwrap_or_default().matches('\n').count() + 1
 }
 
 /// Returns the name of a flag, followed by its old names.

@@ -38,8 +38,7 @@ fn run(dir: &Path, arguments: &str) -> Result<String, String> {
 }
 
 /// Runs statements in PostgreSQL, and returns the rows that they print.
-#[cfg(feature = "shared")]
-fn run_sql(database: &str, statements: &str) -> String {
+pub(crate) fn run_sql(database: &str, statements: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, statements).unwrap();
     let mut psql = Command::new("psql");
