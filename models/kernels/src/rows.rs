@@ -8,9 +8,14 @@ use crate::slopes::RowSlopes;
 pub const TREES_PER_PASS: usize = 4;
 
 /// Gives the rows that a mask leaves out the `spare` place.
-#[pulp::with_simd(mask_places = pulp::Arch::new())]
+#[inline(never)]
+pub fn mask_places(places: &mut [u8], masks: [&[bool]; 2], spare: u8) {
+    dispatch_mask_places(places, masks, spare);
+}
+
+#[pulp::with_simd(dispatch_mask_places = pulp::Arch::new())]
 #[inline(always)]
-pub fn mask_with_simd<'a, S: pulp::Simd>(
+fn mask_with_simd<'a, S: pulp::Simd>(
     _: S,
     places: &'a mut [u8],
     masks: [&'a [bool]; 2],
@@ -21,10 +26,35 @@ pub fn mask_with_simd<'a, S: pulp::Simd>(
     }
 }
 
+/// Writes both slopes of each row into one word, as `pair` of the protocols does. A row with the label `uncounted` gets zero.
+pub fn pair_rows(words: &mut [i64], slopes: &[RowSlopes], labels: &[u32], uncounted: u32) {
+    for (word, ([g, h], label)) in words.iter_mut().zip(slopes.iter().zip(labels)) {
+        let mask = -i64::from(*label != uncounted);
+        let paired = (i64::from(*g) << 32).wrapping_add(i64::from(*h));
+        *word = paired & mask;
+    }
+}
+
+/// Returns for each row whether one of its slopes is not 0.
+pub fn find_sloped_rows(slopes: &[RowSlopes]) -> Vec<bool> {
+    slopes.iter().map(|row| *row != [0, 0]).collect()
+}
+
 /// Writes the two words of sealed trees for rows without weights. A row with the label `uncounted` gets zeros.
-#[pulp::with_simd(pack_rows = pulp::Arch::new())]
+#[inline(never)]
+pub fn pack_rows(
+    words: &mut [[i64; 2]],
+    slopes: &[RowSlopes],
+    labels: &[u32],
+    uncounted: u32,
+    row_bits: u32,
+) {
+    dispatch_pack_rows(words, slopes, labels, uncounted, row_bits);
+}
+
+#[pulp::with_simd(dispatch_pack_rows = pulp::Arch::new())]
 #[inline(always)]
-pub fn pack_with_simd<'a, S: pulp::Simd>(
+fn pack_with_simd<'a, S: pulp::Simd>(
     _: S,
     words: &'a mut [[i64; 2]],
     slopes: &'a [RowSlopes],

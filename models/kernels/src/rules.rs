@@ -55,10 +55,20 @@ pub fn add_marks(patterns: &mut [u16], nodes: &[u8], marks: &[u16; 256]) {
 
 /// Returns what each row adds. No score's magnitude exceeds its portion, and a label other than 0
 /// and 1 adds nothing.
-#[pulp::with_simd(score_rows = pulp::Arch::new())]
+#[inline(never)]
+pub fn score_rows(
+    rule: &RuleWeights,
+    scores: &[i64],
+    labels: &[u32],
+    patterns: &[u16],
+) -> Vec<RuleScores> {
+    dispatch_score_rows(rule, scores, labels, patterns)
+}
+
+#[pulp::with_simd(dispatch_score_rows = pulp::Arch::new())]
 #[inline(always)]
 #[allow(clippy::cast_possible_truncation, reason = "the lowest bits hold the whole number")]
-pub fn score_with_simd<'a, S: pulp::Simd>(
+fn score_with_simd<'a, S: pulp::Simd>(
     _: S,
     rule: &'a RuleWeights,
     scores: &'a [i64],
@@ -92,9 +102,14 @@ pub fn score_with_simd<'a, S: pulp::Simd>(
 }
 
 /// Adds each row's score to the word of its leaf and class.
-#[pulp::with_simd(add_leaves = pulp::Arch::new())]
+#[inline(never)]
+pub fn add_leaves(rows: &[RuleScores], words: &mut [i64; LEAF_WORDS]) {
+    dispatch_add_leaves(rows, words);
+}
+
+#[pulp::with_simd(dispatch_add_leaves = pulp::Arch::new())]
 #[inline(always)]
-pub fn add_leaves_with_simd<'a, S: pulp::Simd>(
+fn add_leaves_with_simd<'a, S: pulp::Simd>(
     _: S,
     rows: &'a [RuleScores],
     words: &'a mut [i64; LEAF_WORDS],
@@ -114,9 +129,20 @@ pub fn add_leaves_with_simd<'a, S: pulp::Simd>(
 
 /// Adds the scores in the lanes of one `pass` to each row's cell of each column. A column's cells begin at
 /// its place in `starts`, and [`SPARE_CELLS`] follow the last one.
-#[pulp::with_simd(add_searches = pulp::Arch::new())]
+#[inline(never)]
+pub fn add_searches(
+    rows: &[RuleScores],
+    pass: usize,
+    columns: &[BinnedColumn],
+    starts: &[usize],
+    cells: &mut [SearchCell],
+) {
+    dispatch_add_searches(rows, pass, columns, starts, cells);
+}
+
+#[pulp::with_simd(dispatch_add_searches = pulp::Arch::new())]
 #[inline(always)]
-pub fn add_searches_with_simd<'a, S: pulp::Simd>(
+fn add_searches_with_simd<'a, S: pulp::Simd>(
     _: S,
     rows: &'a [RuleScores],
     pass: usize,

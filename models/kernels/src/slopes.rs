@@ -11,9 +11,20 @@ pub type RowSlopes = [i32; 2];
 
 /// Writes the slopes of two classes with the widest vector instructions. All operations are exact or correctly rounded, so every
 /// processor finds the same slopes.
-#[pulp::with_simd(fill_binary_slopes = pulp::Arch::new())]
+#[inline(never)]
+pub fn fill_binary_slopes(
+    rule: &Rounding,
+    weights: [f64; 2],
+    labels: &[u32],
+    (scores, keys): (&[i64], &[u64]),
+    slopes: &mut [RowSlopes],
+) {
+    dispatch_fill_binary_slopes(rule, weights, labels, (scores, keys), slopes);
+}
+
+#[pulp::with_simd(dispatch_fill_binary_slopes = pulp::Arch::new())]
 #[inline(always)]
-pub fn fill_with_simd<'a, S: pulp::Simd>(
+fn fill_with_simd<'a, S: pulp::Simd>(
     _: S,
     rule: &'a Rounding,
     weights: [f64; 2],

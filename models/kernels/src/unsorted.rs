@@ -8,9 +8,18 @@ use crate::histogram::add;
 pub const TABLE_WORDS: usize = (1 << 16) + 2;
 
 /// Writes the first word of each row's cell, given the cells of a node, the first cell of the column, and the words of a cell.
-#[pulp::with_simd(locate_cells = pulp::Arch::new())]
+#[inline(never)]
+pub fn locate_cells(
+    positions: &mut [u16],
+    (places, column): (&[u8], &[u8]),
+    [width, first, words]: [u16; 3],
+) {
+    dispatch_locate_cells(positions, (places, column), [width, first, words]);
+}
+
+#[pulp::with_simd(dispatch_locate_cells = pulp::Arch::new())]
 #[inline(always)]
-pub fn locate_with_simd<'a, S: pulp::Simd>(
+fn locate_with_simd<'a, S: pulp::Simd>(
     _: S,
     positions: &'a mut [u16],
     (places, column): (&'a [u8], &'a [u8]),

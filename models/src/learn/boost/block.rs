@@ -8,7 +8,9 @@ use std::sync::Arc;
 use quorate_kernels::column::BinnedColumn;
 use quorate_kernels::lookup::try_add_values;
 use quorate_kernels::nibbles::try_look_up;
-use quorate_kernels::rows::{TREES_PER_PASS, add_narrow_trees, mask_places, pack_rows, pad};
+use quorate_kernels::rows::{
+    TREES_PER_PASS, add_narrow_trees, find_sloped_rows, mask_places, pack_rows, pad, pair_rows,
+};
 use quorate_kernels::slopes::{RowSlopes, extend_key};
 use quorate_protocols::model::Boost;
 use quorate_protocols::payload::pair;
@@ -389,6 +391,8 @@ impl BinnedBlock {
     /// same way as the others, so that time does not show it.
     fn list_words<const W: usize>(&self, spec: &BoostSpec, slopes: &[RowSlopes]) -> RowWords<W> {
         let (is_sealed, row_bits) = (spec.is_sealed(), count_row_bits(spec));
+        let is_entered =
+            if is_sealed { vec![true; slopes.len()] } else { find_sloped_rows(slopes) };
         if is_sealed && W == 2 && self.weights.is_empty() {
             let mut words = vec![[0; W]; slopes.len()];
             pack_rows(
@@ -398,7 +402,12 @@ impl BinnedBlock {
                 NOT_COUNTED,
                 row_bits,
             );
-            return (words, vec![true; slopes.len()]);
+            return (words, is_entered);
+        }
+        if W == 1 && self.weights.is_empty() {
+            let mut words = vec![[0; W]; slopes.len()];
+            pair_rows(words.as_flattened_mut(), slopes, &self.labels, NOT_COUNTED);
+            return (words, is_entered);
         }
         let pack = |[g, h]: [i64; 2], once: i64| {
             let all = match W {
@@ -417,7 +426,7 @@ impl BinnedBlock {
             let rows = rows.zip(&self.weights);
             rows.map(|((g, h, once), by)| pack([weigh(g, *by), weigh(h, *by)], once)).collect()
         };
-        (words, slopes.iter().map(|own| is_sealed | (*own != [0, 0])).collect())
+        (words, is_entered)
     }
 
     /// Draws the rows that the trees of an iteration use, unless they use all.
