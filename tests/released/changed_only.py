@@ -29,7 +29,10 @@ def list_changed_names(released_root: Path) -> set[str]:
     files = [released_root / "README.md", *filter(Path.is_file, released_root.glob("docs/**/*"))]
     paths = [file.relative_to(released_root) for file in files]
     changed = [p for p in paths if read_examples(released_root / p) != read_examples(ROOT / p)]
-    return {ast.dump(ast.Constant(part)) for path in changed for part in set(path.parts) - {"docs"}}
+    folders = {part for path in changed for part in path.parent.parts} - {"docs"}
+    # A word such as "payments" is a folder only as part of a path.
+    in_paths = {f"op=Div(), right={ast.dump(ast.Constant(folder))}" for folder in folders}
+    return in_paths | {ast.dump(ast.Constant(path.name)) for path in changed}
 
 
 def read_helper_files(folder: Path) -> dict[Path, bytes]:
