@@ -13,6 +13,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 TODAY = ROOT / "client-sdk" / "python" / "tests"
+HAS_UNCHANGED_TESTS = pytest.StashKey[bool]()
 
 
 def read_examples(file: Path) -> list[bytes]:
@@ -74,3 +75,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
     unchanged = [item for item in items if item.originalname in list_unchanged_tests(item.path)]
     config.hook.pytest_deselected(items=unchanged)
     items[:] = [item for item in items if item not in unchanged]
+    config.stash[HAS_UNCHANGED_TESTS] = bool(unchanged)
+
+
+def pytest_sessionfinish(session: pytest.Session, exitstatus: int) -> None:
+    """A run succeeds if it is empty because today's tests include all of the released ones."""
+    is_empty = exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
+    if is_empty and session.config.stash.get(HAS_UNCHANGED_TESTS, False):
+        session.exitstatus = pytest.ExitCode.OK
