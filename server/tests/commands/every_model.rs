@@ -176,6 +176,22 @@ fn a_vertical_model_names_the_true_cause_and_scores_whom_a_partner_lacks() {
 }
 
 #[test]
+fn the_alerts_of_a_vertical_model_are_its_highest_scores() {
+    let world = copy_examples();
+    world.run(&format!("train {FIRMS} --rounds 4"));
+    let predict = "predict model.json lender.csv bureau.csv network.csv";
+    let scores = world.run(predict);
+    let read_score = |cells: &[&str]| cells[2].parse::<f64>().unwrap();
+    let mut ranking = list_cells(&scores);
+    ranking.sort_by(|a, b| read_score(b).total_cmp(&read_score(a)));
+
+    let five_rows = world.run(&format!("{predict} --alerts 5"));
+    assert_eq!(list_cells(&five_rows), ranking[..5]);
+    let one_percent = world.run(&format!("{predict} --alerts 1%"));
+    assert_eq!(list_cells(&one_percent), ranking[..ranking.len() / 100]);
+}
+
+#[test]
 fn a_training_says_each_warning_once_and_counts_the_cases_in_rare_levels() {
     let world = copy_examples();
     for bank in 1..=3 {
