@@ -2,12 +2,37 @@
 
 use core::fmt;
 
+use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory as _};
+
 use crate::wire::Name;
 
 /// Names for people.
 #[must_use]
 pub fn listed(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns whether a reader sees this character as it is: a letter, mark, digit, sign or the plain space.
+#[must_use]
+pub fn is_printable(character: char) -> bool {
+    match character.general_category_group() {
+        GeneralCategoryGroup::Other => false,
+        GeneralCategoryGroup::Separator => character == ' ',
+        _ => !only_shapes_neighbours(character),
+    }
+}
+
+/// Joiners and variation selectors belong to the spelling of a name, but draw nothing themselves.
+fn only_shapes_neighbours(character: char) -> bool {
+    matches!(
+        character,
+        '\u{34f}'
+            | '\u{17b4}'..='\u{17b5}'
+            | '\u{180b}'..='\u{180f}'
+            | '\u{200c}'..='\u{200d}'
+            | '\u{fe00}'..='\u{fe0f}'
+            | '\u{e0100}'..='\u{e01ef}'
+    )
 }
 
 /// Returns a message whose quoted names are as their owner wrote them.
@@ -35,10 +60,7 @@ pub fn restore_marks(message: &str) -> String {
 fn read_mark(text: &str) -> Option<(String, &str)> {
     let (digits, rest) = text.strip_prefix("u{")?.split_once('}')?;
     let mark = char::from_u32(u32::from_str_radix(digits, 16).ok()?)?;
-    // After a letter, `escape_debug` leaves marks as they are.
-    let is_printable = format!("a{mark}").escape_debug().count() == 2;
-    let is_joiner = matches!(mark, '\u{200c}' | '\u{200d}');
-    (is_printable || is_joiner).then(|| (mark.to_string(), rest))
+    (is_printable(mark) || only_shapes_neighbours(mark)).then(|| (mark.to_string(), rest))
 }
 
 /// Text without control characters and direction overrides.
@@ -82,12 +104,26 @@ mod tests {
 
     #[test]
     fn quoted_names_keep_their_marks_in_any_script() {
-        for name in ["नहीं", "ไม่ใช่", "كَلَّا", "می\u{200c}شود", "e\u{301}"]
+        for name in ["नहीं", "ไม่ใช่", "كَلَّا", "می\u{200c}شود", "e\u{301}", "葛\u{e0100}"]
         {
             assert_eq!(restore_marks(&format!("no {name:?}.")), format!("no \"{name}\"."));
         }
         for name in ["a\u{202e}b", "\u{1b}[2J", "\\u{94b}", "C:\\u{", "\u{200e}"] {
             assert_eq!(restore_marks(&format!("{name:?}")), format!("{name:?}"));
+        }
+    }
+
+    #[test]
+    fn only_what_a_reader_sees_is_printable() {
+        for character in "a ñ\"\\€٣नहींไม่\u{301}😀".chars() {
+            assert!(is_printable(character), "{character:?}");
+        }
+        let controls = "\0\t\n\u{1b}\u{7f}\u{85}";
+        let spaces = "\u{a0}\u{2003}\u{2028}\u{2029}";
+        let invisible = "\u{ad}\u{34f}\u{200b}\u{200d}\u{202e}\u{2066}\u{fe0f}\u{feff}\u{e0041}";
+        let private_or_unassigned = "\u{e000}\u{ffff}";
+        for character in [controls, spaces, invisible, private_or_unassigned].concat().chars() {
+            assert!(!is_printable(character), "{character:?}");
         }
     }
 }

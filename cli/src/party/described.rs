@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use quorate_client::api::RENAMED_KEYS;
 use quorate_client::learn::identifiers::IdentifierKind;
 use quorate_protocols::internal::PaymentsKind;
+use quorate_protocols::text::is_printable;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     Column, ColumnKind, ColumnPart, ColumnRole, ColumnScaling, Missing, Quantity, TargetKind,
@@ -35,9 +36,8 @@ pub(super) struct Described {
 /// Returns a text of others as a terminal may show it: control characters and marks that turn the direction of writing are
 /// written as their codes.
 pub(super) fn visible(text: &str) -> String {
-    let is_plain = |c: char| matches!(c, '"' | '\'' | '\\') || c.escape_debug().count() == 1;
     text.chars().fold(String::with_capacity(text.len()), |mut shown, c| {
-        if is_plain(c) {
+        if is_printable(c) {
             shown.push(c)
         } else {
             shown.extend(c.escape_unicode())

@@ -304,10 +304,16 @@ mod tests {
             text.contains("\"a\\u{202e}b\\u{200b}\"") && text.contains("x\\u{2066}y"),
             "{text}"
         );
-        assert!(
-            text.chars()
-                .all(|c| c == '\n' || c.escape_debug().count() == 1 || c == '"' || c == '\\')
-        );
+        assert!(text.chars().all(|c| c == '\n' || quorate_protocols::text::is_printable(c)));
+    }
+
+    #[test]
+    fn names_keep_their_marks_in_any_script() {
+        let text =
+            stats("[\"नहीं\", \"ไม่ใช่\"]", "{ name = \"दिन\", kind = \"weekday\" }").text(false);
+        for name in ["नहीं", "ไม่ใช่", "दिन"] {
+            assert!(text.contains(name), "{text}");
+        }
     }
 
     /// The examples have one job of each kind.
