@@ -60,7 +60,6 @@ pub mod internal {
     use quorate_service::commands::process::{self, ProcessKind};
 
     /// Runs the program `quorate` on the arguments of this process, which must have only one thread so far.
-    #[must_use]
     pub fn main() -> std::process::ExitCode {
         let CheckedCli(cli, outputs) = process::parse(super::expand, describe);
         let kind = if cli.is_service() {

@@ -53,7 +53,8 @@ fn to_hex(little: &[u8]) -> String {
 }
 
 fn ciphers(reply: &[u8], count: usize) -> Vec<String> {
-    reply.chunks_exact(CIPHER_BYTES).take(count).map(to_hex).collect()
+    let (ciphertexts, _) = reply.as_chunks::<CIPHER_BYTES>();
+    ciphertexts.iter().take(count).map(|ciphertext| to_hex(ciphertext)).collect()
 }
 
 fn write(path: &str) -> Fallible<()> {
@@ -94,7 +95,7 @@ fn open(path: &str) -> Fallible<()> {
         if theirs.len() * CIPHER_BYTES != sum.to_bytes().len() {
             return Err("another number of ciphertexts".into());
         }
-        for (out, c) in reply.chunks_exact_mut(CIPHER_BYTES).zip(theirs) {
+        for (out, c) in reply.as_chunks_mut::<CIPHER_BYTES>().0.iter_mut().zip(theirs) {
             out.copy_from_slice(&hex::decode(c.as_str().ok_or("no string")?)?);
             out.reverse();
         }

@@ -62,7 +62,6 @@ enum LabCommand {
 }
 
 /// The main function of a program that adds schemes to the matrix.
-#[must_use]
 pub fn main(own: Vec<Box<dyn MeasuredScheme>>) -> ExitCode {
     let done = match LabCommand::parse() {
         LabCommand::Matrix(args) => matrix::run(&args, own),

@@ -323,8 +323,8 @@ pub(crate) fn decrypt(
     payload: &[u8],
 ) -> Vec<u8> {
     let mut bytes = Header { kind: MessageKind::Opened, ..header }.begin(header.len());
-    let rows = payload.chunks_exact(OPEN_ROW_BYTES);
-    bytes.extend(rows.map(|row| opened_answer(answers, phase(secret.expose(), row))));
+    let (rows, _) = payload.as_chunks::<OPEN_ROW_BYTES>();
+    bytes.extend(rows.iter().map(|row| opened_answer(answers, phase(secret.expose(), row))));
     bytes
 }
 

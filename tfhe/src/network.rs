@@ -227,7 +227,8 @@ impl<'a> TfheQuery<'a> {
         let answered: Vec<(usize, &Vec<usize>, LweCiphertextListOwned<u64>)> = answered.collect();
         let mut ready: Vec<[Option<&[u64]>; 2]> = vec![[None; 2]; self.rows.len()];
         for (side, rows, flags) in &answered {
-            for (row, flag) in rows.iter().zip(flags.as_ref().chunks_exact(DIMENSION + 1)) {
+            let (flags, _) = flags.as_ref().as_chunks::<{ DIMENSION + 1 }>();
+            for (row, flag) in rows.iter().zip(flags) {
                 let slot = ready.get_mut(*row).and_then(|row| row.get_mut(*side));
                 if let Some(slot) = slot {
                     *slot = Some(flag);

@@ -234,8 +234,10 @@ fn what_the_holder_sees_is_masked_flooded_and_blinded() {
         let step = 1u64.rotate_right(answers.count().ilog2());
         let mut squares = 0.0;
         for (pair, (row, other)) in header_rows(&ask)
-            .chunks_exact(OPEN_ROW_BYTES)
-            .zip(header_rows(&again).chunks_exact(OPEN_ROW_BYTES))
+            .as_chunks::<OPEN_ROW_BYTES>()
+            .0
+            .iter()
+            .zip(header_rows(&again).as_chunks::<OPEN_ROW_BYTES>().0)
             .enumerate()
         {
             let mask = u64::from(rng.next_u32()) % u64::from(answers.count());
@@ -263,7 +265,9 @@ fn what_the_holder_sees_is_masked_flooded_and_blinded() {
 /// Most words in which the blinding masks of two rows agree, were they one mask times powers of X.
 fn words_of_one_mask(ask: &[u8]) -> usize {
     let masks: Vec<Vec<u32>> = header_rows(ask)
-        .chunks_exact(OPEN_ROW_BYTES)
+        .as_chunks::<OPEN_ROW_BYTES>()
+        .0
+        .iter()
         .enumerate()
         .map(|(place, row)| {
             let (words, _) = row.as_chunks();
@@ -577,7 +581,9 @@ fn a_bank_spoils_its_own_rows_only_and_the_holder_sees_nothing_of_it() {
         trivial.accept(number, side, &answer).unwrap();
     }
     let (ask, pending) = trivial.evaluate(&mut draws).unwrap();
-    assert!(header_rows(&ask).chunks_exact(4).filter(|word| *word == [0; 4]).count() < 4);
+    assert!(
+        header_rows(&ask).as_chunks::<4>().0.iter().filter(|word| **word == [0; 4]).count() < 4
+    );
     let opened = holder.answer(0, &ask).unwrap();
     let labels: Vec<u8> = pending.finish(&opened).unwrap().into_iter().flatten().collect();
     // All are clean at both sides.

@@ -46,7 +46,7 @@ fn infer_schemas(args: &TrainArgs, banks: &[Bank], target: &str) -> anyhow::Resu
             return Err(name_table(bank, &format!("{error}. {remedy}")));
         }
         let flags = args.columns.narrow(|name| header.position(name).is_ok(), at == holder);
-        let target = Some(target).filter(|_| at == holder);
+        let target = (at == holder).then_some(target);
         let InferredSchema { schema, warnings, omissions, .. } =
             schema::infer(&bank.data, options.clone(), target, &args.identifiers, &flags)
                 .map_err(|error| name_table(bank, &format!("{error:#}")))?;

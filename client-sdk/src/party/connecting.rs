@@ -68,7 +68,6 @@ impl PartySettings {
     ///
     /// # Errors
     /// As [`Party::connect`].
-    #[must_use]
     pub fn connect(self) -> Compiled<'static, Party> {
         Box::pin(self.open_and_enrol())
     }

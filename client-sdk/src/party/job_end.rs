@@ -109,7 +109,6 @@ impl JobEnd {
 /// # Errors
 /// As [`Party::run`]; [`PartyError::Refused`] if a vertical or payments job is done without this
 /// party.
-#[must_use]
 pub fn run_to_end(party: &Party, job: Hex32, input: JobInput) -> Compiled<'_, JobEnd> {
     Box::pin(async move {
         let data = match input {

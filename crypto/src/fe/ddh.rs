@@ -388,7 +388,7 @@ impl Contributor for DdhParty {
         check_len(plain, count, shape.ring.word_bytes())?;
         check_len(out, count, POINT_BYTES * points)?;
         let table = DigitTable::shared();
-        let mut places = out.chunks_exact_mut(POINT_BYTES);
+        let mut places = out.as_chunks_mut::<POINT_BYTES>().0.iter_mut();
         let mut index = range.start.saturating_mul(points as u64);
         // An earlier call may have failed.
         self.halves.clear();
@@ -419,7 +419,7 @@ impl Contributor for DdhAuthority {
     fn write(&mut self, _: Range<u64>, plain: &[u8], out: &mut [u8]) -> Result<(), SchemeError> {
         check_len(plain, 0, 1)?;
         check_len(out, 1, KEY_BYTES)?;
-        for (scalar, place) in self.key.expose().iter().zip(out.chunks_exact_mut(32)) {
+        for (scalar, place) in self.key.expose().iter().zip(out.as_chunks_mut::<32>().0) {
             place.copy_from_slice(scalar.as_bytes());
         }
         Ok(())

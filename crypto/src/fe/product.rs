@@ -271,7 +271,7 @@ impl ProductContext {
         let mut column = Zeroizing::new(vec![0u8; shape.rows.saturating_mul(WORD)]);
         for number in 0..shape.columns {
             let first = number.saturating_mul(stored.rows);
-            for (row, word) in stored.batch.iter().zip(column.chunks_exact_mut(WORD)) {
+            for (row, word) in stored.batch.iter().zip(column.as_chunks_mut::<WORD>().0) {
                 let at = first.saturating_add(*row as usize).saturating_mul(WORD);
                 stream.seek(at as u64).and_then(|()| stream.write(word)).map_err(|_| LONG)?;
             }

@@ -227,7 +227,7 @@ impl Tuning {
         let design = spec.design();
         let (losses, rest) = sum.split_at_checked(design.len()).ok_or(LearnError::State)?;
         let (rows, steps) = rest.split_first().ok_or(LearnError::State)?;
-        let mut steps = steps.chunks_exact(LOSS_STEPS as usize);
+        let mut steps = steps.as_chunks::<{ LOSS_STEPS as usize }>().0.iter();
         let tried: Vec<Tried> = design
             .into_iter()
             .zip(losses)

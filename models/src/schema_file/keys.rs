@@ -174,7 +174,10 @@ impl LabelCheck {
     /// Returns the check that a schema file asks for, or `None` if it has no two classes or sets `mostly_positive`.
     #[must_use]
     pub fn of(schema: &SchemaDocument) -> Option<Self> {
-        let file = Some(&schema.file).filter(|_| !schema.mostly_positive)?;
+        if schema.mostly_positive {
+            return None;
+        }
+        let file = &schema.file;
         let PartySchema { target, mut classes, .. } = file.adapted();
         let target = target?;
         // `positive` is the owner's text, so it follows a line that swaps the classes. The job's texts keep their meaning.

@@ -115,7 +115,7 @@ fn unescape(text: &str) -> String {
             .and_then(|(code, rest)| Some((hex::decode(code).ok()?, rest)))
         {
             Some((byte, rest)) => bytes.extend(byte.into_iter().chain(rest.bytes())),
-            None => bytes.extend([b'%'].into_iter().chain(piece.bytes())),
+            None => bytes.extend("%".bytes().chain(piece.bytes())),
         }
     }
     String::from_utf8_lossy(&bytes).into_owned()

@@ -370,9 +370,9 @@ mod tests {
         let (one, two) = (invitation().to_text(), InvitationLine::Address(service()).to_text());
         let (head, tail) = one.split_at(60);
         for letter in [
-            format!("{}\n{}\n", &*one, &*two),
-            format!("bank-7  {}\r\nbank-8  {}  # for all\r\n", &*one, &*two),
-            format!("Hello,\n\n> \"{head}\n> {tail}\"\n>\n> <{}>\n\nRegards", &*two),
+            format!("{}\n{}\n", *one, *two),
+            format!("bank-7  {}\r\nbank-8  {}  # for all\r\n", *one, *two),
+            format!("Hello,\n\n> \"{head}\n> {tail}\"\n>\n> <{}>\n\nRegards", *two),
         ] {
             let found = lines_in(&letter).map_err(|error| format!("{error}: {letter}")).unwrap();
             assert!(matches!(

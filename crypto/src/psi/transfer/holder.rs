@@ -143,9 +143,8 @@ impl ReplySums {
         if reply.len() as u64 != super::count_reply_bytes(identifiers) {
             return Err(TransferError::Length);
         }
-        let reply = Vec::<ReplyValue>::from_iter(
-            reply.chunks_exact(size_of::<ReplyValue>()).map(read_words),
-        );
+        let (values, _) = reply.as_chunks::<{ size_of::<ReplyValue>() }>();
+        let reply: Vec<ReplyValue> = values.iter().map(|value| read_words(value)).collect();
         let list = &self.table.list;
         let (mut matrix, mut window) = (Matrix::new(&link.seeds[0]), Window::new(PIECE_ROWS));
         for piece in self.table.slots.chunks(PIECE_ROWS) {

@@ -146,5 +146,7 @@ impl<const N: usize> CheckSums<N> {
 /// Returns each sum over the holder's first matrix, with the same sum over its table.
 pub(super) fn read_sums(bytes: &[u8]) -> impl Iterator<Item = (Word, [u64; 2])> {
     let (words, values) = bytes.split_at(SUMS * WORD_BYTES);
-    words.chunks_exact(WORD_BYTES).map(read_words).zip(values.chunks_exact(16).map(read_words))
+    let words = words.as_chunks::<WORD_BYTES>().0.iter().map(|word| read_words(word));
+    let values = values.as_chunks::<16>().0.iter().map(|value| read_words(value));
+    words.zip(values)
 }

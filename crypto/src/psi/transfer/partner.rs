@@ -171,7 +171,7 @@ impl QueryReader {
         self.hasher.update(piece);
         let PartnerSide { list, link, secret, .. } = &self.side;
         let mut rows = self.matrix.draw(piece.len() / WORD_BYTES);
-        for (row, sent) in rows.iter_mut().zip(piece.chunks_exact(WORD_BYTES)) {
+        for (row, sent) in rows.iter_mut().zip(piece.as_chunks::<WORD_BYTES>().0) {
             *row = xor(*row, &and(read_words(sent), secret));
         }
         self.sums.add(&rows);

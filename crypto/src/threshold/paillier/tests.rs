@@ -391,7 +391,7 @@ fn forged_partial_decryptions_open_nothing() {
     // The partial decryption of someone whose share is zero.
     let neutral = |number: u32| {
         let mut forged = renumbered(0, number);
-        for c in forged[4..].chunks_exact_mut(SMALL.size.square_bytes()) {
+        for c in forged[4..].as_chunks_mut::<{ SMALL.size.square_bytes() }>().0 {
             c.fill(0);
             c[0] = 1;
         }

@@ -59,8 +59,8 @@ pub(super) fn count_scores(
     for (side, rows) in [seen, held_out].iter().enumerate() {
         let fits = models.iter().map(|(_, state)| score_fits(workload, code, state, rows));
         let fits: Vec<Vec<f64>> = fits.collect::<Result<_, _>>()?;
-        let of_models = sum.chunks_exact_mut(FullAuditSpec::ATTACKS.len() * 2 * BINS);
-        for (model, cells) in of_models.enumerate() {
+        let (of_models, _) = sum.as_chunks_mut::<{ FullAuditSpec::ATTACKS.len() * 2 * BINS }>();
+        for (model, cells) in of_models.iter_mut().enumerate() {
             for (row, fit) in fits[model].iter().enumerate() {
                 cells[side * BINS + find_bin(*fit)] += 1;
                 if let Some(lead) = compare_fits(*fit, &fits[..model], row) {

@@ -209,8 +209,10 @@ impl AuditReport {
         let test = |flagged: &[u64; 2]| {
             (*flagged, bound::epsilon((flagged[0], flagged[1]), *rows, claimed_delta(spec), doubt))
         };
-        let curves = tests.as_chunks::<2>().0.chunks_exact(FALSE_ALARMS.len()).map(|counts| {
-            AttackCurve { attacked: [*rows; 2], thresholds: counts.iter().map(test).collect() }
+        let (of_attacks, _) = tests.as_chunks::<2>().0.as_chunks::<{ FALSE_ALARMS.len() }>();
+        let curves = of_attacks.iter().map(|counts| AttackCurve {
+            attacked: [*rows; 2],
+            thresholds: counts.iter().map(test).collect(),
         });
         Ok(Self::new(spec, &ATTACKS, &curves.collect::<Vec<_>>()))
     }
@@ -219,10 +221,11 @@ impl AuditReport {
     pub(super) fn of_histograms(spec: &FullAuditSpec, sum: &[i64]) -> Result<Self, LearnError> {
         let counts = read_counts(sum, spec.cells())?;
         let names = FullAuditSpec::ATTACKS;
-        let attacks = counts.len() / (2 * FullAuditSpec::BINS);
+        let (of_attacks, _) = counts.as_chunks::<{ 2 * FullAuditSpec::BINS }>();
+        let attacks = of_attacks.len();
         // The first model has no earlier model, so one attack is empty.
         let further = attacks.saturating_sub(2);
-        let curve = |(place, counts): (usize, &[u64])| {
+        let curve = |place: usize| {
             let share = if further == 0 {
                 1.0
             } else if place + names.len() == attacks {
@@ -230,12 +233,11 @@ impl AuditReport {
             } else {
                 (1.0 - LOSS_SHARE) / further as f64
             };
-            let (members, others) = counts.split_at(FullAuditSpec::BINS);
+            let (members, others) = of_attacks[place].split_at(FullAuditSpec::BINS);
             let delta = claimed_delta(&spec.workload);
             AttackCurve::of_histograms(members, others, delta, share * DOUBT)
         };
-        let curves: Vec<AttackCurve> =
-            counts.chunks_exact(2 * FullAuditSpec::BINS).enumerate().map(curve).collect();
+        let curves = Vec::from_fn(attacks, curve);
         Ok(Self::new(&spec.workload, &names, &curves))
     }
 

@@ -58,7 +58,7 @@ pub(super) fn cells(file: &Bytes, sheet: usize) -> Option<Factors> {
             // Several short ones side by side, and the last column.
             0x00bd => {
                 let several = record.get(4..record.len().saturating_sub(2)).unwrap_or_default();
-                for (at, one) in several.chunks_exact(6).enumerate() {
+                for (at, one) in several.as_chunks::<6>().0.iter().enumerate() {
                     cell(usize::from(column) + at, word(one, 0));
                 }
             }

@@ -122,7 +122,5 @@ fn long(record: &[u8], at: usize) -> Option<u32> {
 fn text(record: &[u8], at: usize) -> Option<String> {
     let len = usize::try_from(long(record, at)?).ok()?;
     let letters = record.get(at + 4..)?.get(..len.checked_mul(2)?)?;
-    Some(String::from_utf16_lossy(
-        &letters.chunks_exact(2).filter_map(|two| word(two, 0)).collect::<Vec<u16>>(),
-    ))
+    Some(String::from_utf16le_lossy(letters))
 }

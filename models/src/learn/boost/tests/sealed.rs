@@ -29,10 +29,8 @@ fn replay(workload: &Workload, model: &ModelState, data: &Dataset) -> ModelState
     let known = (model, ValueSource::Noise(&[]));
     let state = replay_sealed_with(workload, &DEFAULT_CODE, known, &tables).unwrap();
     let audited = replay_sealed(workload, &DEFAULT_CODE, &state, &tables).ok();
-    assert_eq!(
-        audited.as_ref(),
-        Some(&state).filter(|_| !workload.tree_kind().unwrap().has_noisy_sums())
-    );
+    let can_be_audited = !workload.tree_kind().unwrap().has_noisy_sums();
+    assert_eq!(audited.as_ref(), can_be_audited.then_some(&state));
     state
 }
 

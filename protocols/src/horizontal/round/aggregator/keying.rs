@@ -46,7 +46,7 @@ impl AggregatorJob {
     #[must_use]
     pub fn shown_of_masks(&self) -> Option<(&'static str, (u16, usize))> {
         let is_long = self.keying()?.only_members_answer();
-        Some((self.state_name(), self.key_progress()?)).filter(|_| is_long)
+        is_long.then_some((self.state_name(), self.key_progress()?))
     }
 
     /// The number of the call and of the posts of [`key_transcript`](Self::key_transcript): no other one has the same.

@@ -225,7 +225,7 @@ fn mapped(
     let point =
         |bytes: &[u8]| CompressedRistretto::from_slice(bytes).unwrap().decompress().unwrap();
     let mut out = Vec::new();
-    for cipher in ciphers.chunks_exact(64) {
+    for cipher in ciphers.as_chunks::<64>().0 {
         let (a, b) = change(point(&cipher[..32]), point(&cipher[32..]));
         out.extend(a.compress().to_bytes());
         out.extend(b.compress().to_bytes());
