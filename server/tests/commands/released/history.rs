@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use super::{FIXTURES, tar};
 
 pub(super) const BANKS: [&str; 3] = ["bank-1", "bank-2", "bank-3"];
-const HOLDERS: [&str; 3] = ["lender", "registry", "shop"];
-const CONSENT: &str = "--seen-alone --max-epsilon 100";
+pub(super) const HOLDERS: [&str; 3] = ["lender", "registry", "shop"];
+pub(super) const CONSENT: &str = "--seen-alone --max-epsilon 100";
 
 /// An unpacked fixture of `make_history.py`.
 pub(super) struct StoredDeployment {
@@ -28,8 +28,12 @@ pub(super) struct StoredDeployment {
 
 impl StoredDeployment {
     pub(super) fn unpack(fixture: &str) -> Self {
-        // The stores have pinned the addresses of their services.
-        let ports = reserve_ports("history");
+        Self::unpack_with_ports(fixture, "history")
+    }
+
+    /// The stores have pinned the addresses of their services. Fixtures with the same addresses share the name `ports`.
+    pub(super) fn unpack_with_ports(fixture: &str, ports: &str) -> Self {
+        let ports = reserve_ports(ports);
         let testbed = Testbed::new(crate::test_program());
         tar(&["-xzf", &format!("{FIXTURES}/{fixture}.tar.gz")], testbed.folder()).unwrap();
         let jobs = serde_json::from_slice(&std::fs::read(testbed.path("jobs.json")).unwrap());
@@ -70,7 +74,7 @@ impl StoredDeployment {
         serde_json::from_str(&self.testbed.run(arguments)).unwrap()
     }
 
-    fn read(&self, file: &str) -> Value {
+    pub(super) fn read(&self, file: &str) -> Value {
         serde_json::from_slice(&std::fs::read(self.testbed.path(file)).unwrap()).unwrap()
     }
 

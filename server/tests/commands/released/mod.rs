@@ -21,8 +21,9 @@
 //! `format-6-faded-lifts` has a payments model of format 3, with its scores.
 //! `format-6-surveys` has vertical trees of edition 3, and naive Bayes with skewed bins, with their scores.
 //! `format-6-succeeded` has a successor, and a bank that has retired one authority and followed the move of another.
-//! The modules `history` and `external` have the records that such a fleet does not write.
+//! The modules `editions`, `history` and `external` have the records that such a fleet does not write.
 
+mod editions;
 mod external;
 mod fleet;
 mod history;

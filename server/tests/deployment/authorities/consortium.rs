@@ -1,15 +1,17 @@
 //! A deployment with invitations, and the steps of `docs/recovery.md`.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::fs::File;
+use std::process::Command;
 
-use quorate_tests::testbed::{Testbed, text, wait_until};
+use quorate_tests::testbed::{Testbed, reserve_ports, text, wait_until};
 use serde_json::Value;
 
 use crate::test_program;
 
 pub(super) const BANKS: [&str; 4] = ["bank1", "bank2", "bank3", "network"];
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples");
+const UPGRADES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/upgrades.tar.gz");
 
 /// Returns the header and the first `rows` of a file of the payments example.
 fn read_example(name: &str, rows: usize) -> String {
@@ -23,12 +25,15 @@ pub(super) struct Consortium {
     urls: BTreeMap<String, String>,
     /// Makes the names of tokens unique.
     tokens: u32,
+    /// Held while a fixture's services use its addresses. Declared last, so that they end first.
+    _ports: Option<File>,
 }
 
 impl Consortium {
     /// Starts `auth-1`, `auth-2` and the aggregator, and enrols the parties.
-    pub(super) fn deploy(program: impl Into<PathBuf>) -> Self {
-        let mut all = Self { world: Testbed::new(program), urls: BTreeMap::new(), tokens: 0 };
+    pub(super) fn deploy() -> Self {
+        let world = Testbed::new(test_program());
+        let mut all = Self { world, urls: BTreeMap::new(), tokens: 0, _ports: None };
         let authorities = ["auth-1", "auth-2"];
         authorities.iter().for_each(|name| all.start(name, ""));
         all.world.run_with("join --store agg", &all.invite("--aggregator", &authorities));
@@ -55,6 +60,25 @@ impl Consortium {
             all.world.write(&format!("{bank}-payments.csv"), &training);
             all.world.write(&format!("{bank}-later.csv"), &later);
         }
+        all
+    }
+
+    /// Starts one of the deployments that `make_upgrades.py` has left.
+    pub(super) fn upgrade(past: &str) -> Self {
+        let ports = reserve_ports(past);
+        let world = Testbed::new(test_program());
+        let mut unpack = Command::new("tar");
+        unpack.args(["-xzf", UPGRADES, "--strip-components=1", past]).current_dir(world.folder());
+        assert!(unpack.status().unwrap().success(), "{unpack:?}");
+        let addresses = std::fs::read(world.path("addresses.json")).unwrap();
+        let urls = serde_json::from_slice(&addresses).unwrap();
+        let mut all = Self { world, urls, tokens: 0, _ports: Some(ports) };
+        for name in ["auth-1", "auth-2", "agg"] {
+            all.start(name, "");
+        }
+        // Every copy of a store starts with its tokens and jobs suspended.
+        all.world.run("token keep --all --store agg");
+        all.world.run("store resume --all --store agg");
         all
     }
 
@@ -235,13 +259,12 @@ impl Consortium {
 
     /// Writes the job file of a kept payments model, and returns its name.
     pub(super) fn write_training(&self, epsilon: f64) -> &'static str {
-        // Only the test program accepts short lists, whose proofs are quick.
-        let part_rows = if self.world.program == Path::new(test_program()) { 16 } else { 1024 };
+        // Only the test program accepts so few `part_rows`, whose proofs are quick.
         let job = format!(
             "format = 2\ntitle = 'p'\nscheme = 'elgamal'\nmodulus_bits = 32\nmax_parties = 4\nquorum = 3\n\
              [threshold]\nthreshold = 2\n[privacy]\ndata_set = 'accounts'\nepsilon = {epsilon:?}\n\
              [payments]\nnetwork = 'network'\nbanks = ['bank1', 'bank2', 'bank3']\ntrees = 1\ndepth = 1\nversions = 0\n\
-             rows_per_account = 2\nmax_rows = 200\npart_rows = {part_rows}\n\
+             rows_per_account = 2\nmax_rows = 200\npart_rows = 16\n\
              queries = {{ total = 100, per_window = 100, window_ms = 3600000, per_account = 20 }}"
         );
         self.world.write("payments.toml", &job);

@@ -2,11 +2,10 @@
 
 use super::assert_says;
 use super::consortium::{BANKS, Consortium};
-use crate::test_program;
 
 #[test]
 fn a_payments_model_scores_until_its_own_authority_is_retired_and_everybody_is_warned() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     let training = all.train_payments(4.0).unwrap();
     let warning =
         format!("payments model of job {training:.12} stops scoring once auth-1 is retired");
@@ -26,7 +25,7 @@ fn a_payments_model_scores_until_its_own_authority_is_retired_and_everybody_is_w
 
 #[test]
 fn one_banks_retirement_ends_all_scores_once_the_authority_has_its_notice() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     let training = all.train_payments(4.0).unwrap();
     let retire = format!("model retire {training} --store bank3");
     all.world.kill("auth-1");
@@ -50,7 +49,7 @@ fn one_banks_retirement_ends_all_scores_once_the_authority_has_its_notice() {
 
 #[test]
 fn a_restarted_bank_gets_its_verified_result_although_an_authority_is_lost_or_retired() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     let job = "format = 2\ntitle = 'h'\nmax_parties = 3\nquorum = 3\n[histogram]\ncolumn = 'amount'\nedges = [500]\n\
                [privacy]\ndata_set = 'd'\nepsilon = 1.0";
     all.world.write("job.toml", job);

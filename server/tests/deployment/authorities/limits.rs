@@ -2,11 +2,10 @@
 
 use super::consortium::{BANKS, Consortium};
 use super::{SOME_SCHEMES, assert_says};
-use crate::test_program;
 
 fn exceed_the_limit_of_each_authority(schemes: &[&str]) {
     for strict in ["auth-1", "auth-2"] {
-        let mut all = Consortium::deploy(test_program());
+        let mut all = Consortium::deploy();
         all.restart(strict, "--max-epsilon 3 --any-data-set");
         for scheme in schemes {
             assert_says(&all.count(scheme, &BANKS[..3], None).unwrap_err(), "noise");
@@ -29,7 +28,7 @@ fn a_limit_at_any_one_authority_binds_threshold_jobs_and_payments() {
 
 #[test]
 fn of_two_trainings_that_are_approved_together_the_second_gets_no_charge() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     all.restart("auth-2", "--max-epsilon 3 --any-data-set");
     let second = all.create(all.write_training(2.5)).unwrap();
     all.train_payments(2.5).unwrap();

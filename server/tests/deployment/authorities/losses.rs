@@ -4,7 +4,6 @@ use quorate_tests::testbed::wait_until;
 
 use super::consortium::{BANKS, Consortium};
 use super::{SOME_SCHEMES, assert_says};
-use crate::test_program;
 
 const GUARDED: &str = "NO_COMPANIONS";
 const COMPLETE: &str = "the review is complete";
@@ -45,7 +44,7 @@ fn start_anew(all: &mut Consortium, name: &str) {
 
 /// The changes add up, so that in the end no authority has its sums from a job.
 fn change_each_authority(schemes: &[&str]) {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     all.back_up("auth-1");
     all.back_up("auth-2");
     for scheme in schemes {
@@ -93,7 +92,7 @@ fn no_change_of_authorities_opens_a_threshold_sum_without_one_bank() {
 
 #[test]
 fn an_earlier_acceptance_excuses_no_later_loss() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     start_anew(&mut all, "auth-3");
     all.count("elgamal", &BANKS, None).unwrap();
     all.change(&["auth-3"], &["auth-1", "auth-2"]);
@@ -102,7 +101,7 @@ fn an_earlier_acceptance_excuses_no_later_loss() {
 
 #[test]
 fn a_source_that_has_lost_sums_itself_completes_no_review() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     all.back_up("auth-1");
     all.back_up("auth-2");
     all.count("elgamal", &BANKS, None).unwrap();
@@ -116,7 +115,7 @@ fn a_source_that_has_lost_sums_itself_completes_no_review() {
 
 #[test]
 fn a_complete_review_opens_no_accounts_from_an_authority_that_came_later() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     all.back_up("auth-1");
     all.count("pad", &BANKS, Some(2.5)).unwrap();
     all.found("auth-3");
@@ -136,7 +135,7 @@ fn a_complete_review_opens_no_accounts_from_an_authority_that_came_later() {
 
 #[test]
 fn a_successor_must_know_a_sum_whose_result_the_parties_have_not_fetched() {
-    let mut all = Consortium::deploy(test_program());
+    let mut all = Consortium::deploy();
     let job = "format = 2\ntitle = 'h'\nmax_parties = 4\nquorum = 4\n[histogram]\ncolumn = 'amount'\nedges = [500]\nmax_rows = 1000";
     all.world.write("job.toml", job);
     let job = all.create("job.toml").unwrap();
