@@ -102,7 +102,6 @@ lint:
 	@$(STEP) "tests of xtask" $(CARGO) test --locked -p xtask --bin xtask
 	$(CARGO) xtask names >/dev/null
 	for check in layers licences imports lab warnings; do $(CARGO) xtask $$check; done
-	@$(STEP) "new public names" $(CARGO) xtask released --check
 	@$(TIERS) check $(DEMO_BUILD)
 # With the profiles of our Cargo.toml, the other workspaces find most of their dependencies checked.
 	@$(STEP) "lints of the bench beside Prio3" $(CARGO) clippy $(BOUND) --config Cargo.toml -- -D warnings

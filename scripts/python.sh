@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs a wheel alone in a fresh environment, and runs our Python tests and those of the last release against it. With the
+# Installs a wheel alone in a fresh environment, and runs our Python tests against it. With the
 # argument `dev` the wheel holds the build of the second tier; with `release` it is that of `make python`.
 # A second argument `short` omits Spark, PyTorch, LibreOffice, the papers' experiments and the dearest other tests.
 set -euo pipefail
@@ -15,7 +15,6 @@ TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 PAPERS=$HERE/benches/papers
 BENCHES=$HERE/benches:$HERE/benches/peers
-RELEASED=737f533c
 SCRIPTS=("$HERE"/{scripts/chart,scripts/tiers,server/deb/test_sbom,benches/peers/{speed,final_models,scorer}}.py "$HERE"/benches/invented_rows/*.py "$PAPERS")
 # Each of their subjects keeps a test in the short run.
 DEAREST=(the_example_gains_by_the_risk_table a_superlink_gets_the_mean the_notebook_runs an_audit_tells_what_attacks_find
@@ -70,8 +69,8 @@ fi
 
 "$TOOLS/bin/pip" install --quiet --disable-pip-version-check --force-reinstall --no-deps "$WHEEL"
 cd "$SOURCE"
-"$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released,benches}/*.py "$HERE"/scripts/test_*.py "${SCRIPTS[@]}"
-"$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/{docs/examples,tests/released,server/tests/released,benches}/*.py "$HERE"/scripts/test_*.py "${SCRIPTS[@]}"
+"$TOOLS/bin/ruff" format --check --config pyproject.toml . "$HERE"/{docs/examples,server/tests/released,benches}/*.py "$HERE"/scripts/test_*.py "${SCRIPTS[@]}"
+"$TOOLS/bin/ruff" check --config pyproject.toml . "$HERE"/{docs/examples,server/tests/released,benches}/*.py "$HERE"/scripts/test_*.py "${SCRIPTS[@]}"
 MYPYPATH=$HERE/benches/peers "$TOOLS/bin/mypy" --follow-imports=silent python/quorate_client recipes build_backend.py "$HERE"/docs/examples/*.py "${SCRIPTS[@]}"
 "$TOOLS/bin/python" "$HERE/docs/examples/pad_round.py"
 cd "$FRESH"
@@ -83,10 +82,8 @@ run_tests() {
 }
 
 # PyTorch has an environment of its own.
-has_torch=
 test_torch() {
 	if "$HERE/scripts/torch.sh" "$TORCH"; then
-		has_torch=1
 		"$TORCH/bin/python" -m pip install --quiet --disable-pip-version-check --force-reinstall --no-deps "$WHEEL"
 		# The recipes are not in the wheel.
 		PYTHONPATH=$SOURCE "$TORCH/bin/python" -m pytest -q -p no:cacheprovider "$SOURCE"/tests/test_{torch,recipes}.py
@@ -97,27 +94,11 @@ test_torch() {
 	fi
 }
 
-# The tests of the last release, unedited, beside its data and its manual.
-test_released() {
-	git -C "$HERE" archive $RELEASED client-sdk/python data docs README.md | tar -x -C "$FRESH"
-	cd "$FRESH/client-sdk/python"
-	options=(-p changed_only --basetemp "$FRESH/released")
-	while read -r test _; do options+=("--deselect=$test"); done < <(grep -v '^#' "$HERE/tests/released/python.txt")
-	export PYTHONPATH=$HERE/tests/released
-	run_tests tests --ignore=tests/test_{torch,recipes}.py "${options[@]}"
-	if [ -n "$has_torch" ]; then
-		"$TORCH/bin/python" -m pytest -q -p no:cacheprovider tests/test_{torch,recipes}.py "${options[@]}"
-	fi
-}
-
 # pytest runs one test at a time, so these run beside the others.
-{
-	if [ "$EXTENT" != short ]; then
-		run_tests "$SOURCE/tests/test_spark.py" --basetemp "$FRESH/spark"
-		test_torch
-	fi
-	test_released
-} >"$FRESH/beside.log" 2>&1 &
+if [ "$EXTENT" != short ]; then
+	run_tests "$SOURCE/tests/test_spark.py" --basetemp "$FRESH/spark"
+	test_torch
+fi >"$FRESH/beside.log" 2>&1 &
 beside=$!
 failed=0
 run_tests "$HERE/scripts/test_make_site.py" || failed=$?

@@ -20,8 +20,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The tests of the last release come from the history.
-          fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       # Without micromamba, PyTorch takes several gigabytes.

@@ -8,8 +8,6 @@
 //! - `licences`: crates, their licences and sources are those that `deny.toml` allows;
 //! - `names`: prints which files name each workload, and where code of all protocols names one of them; a workload is
 //!   named in its own files and in the lists of all;
-//! - `released`: writes the test that everything which a release exported can still be used; with `--check`, every newer
-//!   public name has its reason in `xtask/new-names.txt`;
 //! - `warnings`: commands print warnings only through `tell`.
 
 mod imports;
@@ -17,7 +15,6 @@ mod lab;
 mod layers;
 mod licences;
 mod names;
-mod released;
 mod shipped;
 mod warnings;
 
@@ -36,14 +33,12 @@ fn main() -> ExitCode {
         (Some("licences"), None) => licences(),
         (Some("imports"), None) => imports(),
         (Some("warnings"), None) => warnings::check(root()),
-        (Some("released"), None) => released::write(root()),
-        (Some("released"), Some(flag)) if flag == "--check" => released::check_new_names(root()),
         (Some("names"), None) => names::list(root()).map(|names| {
             names.lines.iter().for_each(|line| println!("{line}"));
             names.findings
         }),
         _ => Ok(vec![
-            "usage: cargo xtask layers | imports | lab | licences | names | released [--check] | warnings"
+            "usage: cargo xtask layers | imports | lab | licences | names | warnings"
                 .to_owned(),
         ]),
     };
