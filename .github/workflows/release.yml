@@ -13,7 +13,7 @@ jobs:
     timeout-minutes: 180
     container:
       # Debian 12, so that the programs run on glibc 2.34.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # For buildah.
       options: --privileged
     steps:
