@@ -28,7 +28,19 @@ pub(crate) fn check(metadata: &Value, file: &Path) -> Result<Vec<String>> {
     let banned: Vec<&str> =
         list("bans", "deny")?.iter().filter_map(|of| of.get("crate")?.as_str()).collect();
     let crates = metadata["packages"].as_array().context("cargo lists no packages")?;
-    Ok(crates.iter().flat_map(|of| findings(of, &allowed, &banned)).collect())
+    let exceptions = list("licenses", "exceptions").map_or(&[][..], Vec::as_slice);
+    let check_crate = |of: &Value| {
+        let excepted = list_excepted(exceptions, of["name"].as_str().unwrap_or_default());
+        findings(of, &[allowed.clone(), excepted].concat(), &banned)
+    };
+    Ok(crates.iter().flat_map(check_crate).collect())
+}
+
+/// Returns the licences that only the crate `name` may have.
+fn list_excepted<'a>(exceptions: &'a [toml::Value], name: &str) -> Vec<&'a str> {
+    let of_crate = exceptions.iter().filter(|rule| rule.get("crate") == Some(&name.into()));
+    let licences = of_crate.filter_map(|rule| rule.get("allow")?.as_array()).flatten();
+    licences.filter_map(toml::Value::as_str).collect()
 }
 
 fn findings(of: &Value, allowed: &[&str], banned: &[&str]) -> Vec<String> {
@@ -72,6 +84,13 @@ mod tests {
 
     fn found(of: &Value) -> usize {
         findings(of, &["MIT", "LGPL-3.0-or-later"], &["openssl-sys"]).len()
+    }
+
+    #[test]
+    fn an_exception_holds_only_for_its_crate() {
+        let exceptions = [r#"{ crate = "a", allow = ["MPL-2.0"] }"#.parse().unwrap()];
+        assert_eq!(list_excepted(&exceptions, "a"), ["MPL-2.0"]);
+        assert_eq!(list_excepted(&exceptions, "b"), [""; 0]);
     }
 
     #[test]

@@ -38,8 +38,7 @@ fn main() -> ExitCode {
             names.findings
         }),
         _ => Ok(vec![
-            "usage: cargo xtask layers | imports | lab | licences | names | warnings"
-                .to_owned(),
+            "usage: cargo xtask layers | imports | lab | licences | names | warnings".to_owned(),
         ]),
     };
     let findings = findings.unwrap_or_else(|error| vec![format!("{error:#}")]);
@@ -50,7 +49,10 @@ fn main() -> ExitCode {
 }
 
 fn layers() -> Result<Vec<String>> {
-    let mut findings = layers::check(&metadata("Cargo.toml")?)?;
+    // In a browser, `getrandom` would reach an executor.
+    let platforms =
+        ["x86_64", "aarch64"].map(|cpu| format!("--filter-platform={cpu}-unknown-linux-gnu"));
+    let mut findings = layers::check(&metadata("Cargo.toml", &platforms)?)?;
     if root().join("server/src").read_dir()?.count() != 3 {
         findings.push("server/src holds only main.rs, lib.rs and released.rs; move other code to cli or a service".into());
     }
@@ -61,16 +63,17 @@ fn layers() -> Result<Vec<String>> {
 fn licences() -> Result<Vec<String>> {
     let of = |folder: &str| {
         let folder = root().join(folder);
-        licences::check(&metadata(folder.join("Cargo.toml"))?, &folder.join("deny.toml"))
+        licences::check(&metadata(folder.join("Cargo.toml"), &[])?, &folder.join("deny.toml"))
     };
     Ok([of("")?, of("tfhe")?].concat())
 }
 
 /// What cargo knows of all crates in the lock file beside `manifest`.
-fn metadata(manifest: impl AsRef<Path>) -> Result<Value> {
+fn metadata(manifest: impl AsRef<Path>, flags: &[String]) -> Result<Value> {
     let manifest = root().join(manifest).display().to_string();
     let what = ["metadata", "--format-version", "1", "--offline", "--locked", "--manifest-path"];
-    let text = cargo(&[what.as_slice(), &[&manifest]].concat())?;
+    let flags = Vec::from_iter(flags.iter().map(String::as_str));
+    let text = cargo(&[what.as_slice(), &[&manifest], &flags].concat())?;
     serde_json::from_str(&text).context("reading cargo metadata")
 }
 

@@ -73,7 +73,7 @@ pub trait Body: Sized {
 /// Encodes with postcard. Our own types cannot fail to encode: they hold no maps of unknown length.
 #[must_use]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_allocvec(value).unwrap_or_default()
+    postcard::to_vec(value).unwrap_or_default()
 }
 
 /// Decodes with postcard and refuses bytes left over.

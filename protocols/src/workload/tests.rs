@@ -58,7 +58,7 @@ fn rounds_purposes_and_payloads_follow_the_workload() {
 #[test]
 fn the_manifest_form_round_trips() {
     for job in [logistic(), Workload::Sum { dim: 7, rounds: 2, max_abs: 5 }] {
-        let bytes = postcard::to_allocvec(&job).unwrap();
+        let bytes = postcard::to_vec(&job).unwrap();
         assert_eq!(postcard::from_bytes::<Workload>(&bytes).unwrap(), job);
     }
 }

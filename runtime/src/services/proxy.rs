@@ -15,7 +15,7 @@ impl ForwardProxy {
     /// Explains a failure to connect through the proxy. `causes` is the text of the error and its sources.
     pub(super) fn explain(&self, url: &str, causes: &str, is_timeout: bool) -> Option<String> {
         let address = strip_credentials(&self.url);
-        let routes = Matcher::builder().https(address).no(self.excepted.as_str()).build();
+        let routes = Matcher::builder().https(address).no(self.excepted.as_str()).build_lossy();
         routes.intercept(&url.parse().ok()?)?;
         // The errors of a tunnel have no public type.
         let what = if causes.contains("tunnel error: failed to create") {

@@ -74,7 +74,7 @@ pub(super) trait Pieces: Clone {
 
 impl Pieces for BankJob {
     fn pieces(&mut self) -> Result<BTreeMap<String, Vec<u8>>, StoreError> {
-        let machine = postcard::to_allocvec(self).map_err(|_| StoreError::BadNumber)?;
+        let machine = postcard::to_vec(self).map_err(|_| StoreError::BadNumber)?;
         Ok(BTreeMap::from([(MACHINE.to_owned(), machine)]))
     }
 

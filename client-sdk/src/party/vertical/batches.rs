@@ -105,8 +105,7 @@ impl VerticalRun<'_> {
                     let scores: Vec<(u32, Vec<i64>)> =
                         rows.iter().enumerate().map(|(at, row)| (*row, of(at))).collect();
                     let key = format!("{}/{:010}", self.id, fields.counter);
-                    let bytes =
-                        postcard::to_allocvec(&scores).map_err(|_| StoreError::BadNumber)?;
+                    let bytes = postcard::to_vec(&scores).map_err(|_| StoreError::BadNumber)?;
                     let record = Batch::new().put_record(SCORES, &key, bytes);
                     return self
                         .apply(VerticalPartyEvent::Opened { label, asks: Vec::new() }, record)
@@ -136,7 +135,7 @@ impl VerticalRun<'_> {
         weights: PartyWeights,
         event: VerticalPartyEvent,
     ) -> Result<Vec<VerticalPartyOutput>, PartyError> {
-        let bytes = postcard::to_allocvec(&weights).map_err(|_| StoreError::BadNumber)?;
+        let bytes = postcard::to_vec(&weights).map_err(|_| StoreError::BadNumber)?;
         let record = Batch::new().put_record(WEIGHTS, &self.id, bytes);
         let outputs = self.apply(event, record).await?;
         self.weights = weights;

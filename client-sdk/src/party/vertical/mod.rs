@@ -189,7 +189,7 @@ pub(super) async fn run(
             }
             can_pay(party, &job, admitted.manifest()).await?;
             let AlignedParty { machine, said, rows } = align_rows(party, &admitted, &table).await?;
-            let stored = postcard::to_allocvec(&rows).map_err(|_| StoreError::BadNumber)?;
+            let stored = postcard::to_vec(&rows).map_err(|_| StoreError::BadNumber)?;
             let stored = Batch::new().put_record(ROWS, &id, stored);
             let recorder = party.recorder(&id);
             (Host::create(recorder, MACHINE, machine, &said, stored).await?, rows)

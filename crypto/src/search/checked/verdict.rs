@@ -34,7 +34,7 @@ pub struct Challenges {
 
 impl Challenges {
     fn hash(&self) -> Hash {
-        let bytes = postcard::to_allocvec(self).unwrap_or_else(|_| unreachable!("plain data"));
+        let bytes = postcard::to_vec(self).unwrap_or_else(|_| unreachable!("plain data"));
         hash_parts("quorate/proof-challenges/1", &[&bytes])
     }
 }
