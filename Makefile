@@ -163,7 +163,7 @@ papers:
 # DATA is the folder of Banking77.
 recipes: python
 	@scripts/torch.sh $(TOOLS)/recipes
-	@$(TOOLS)/recipes/bin/pip install --quiet --disable-pip-version-check --no-compile 'torch==2.10.*' 'transformers==5.27.*'
+	@$(TOOLS)/recipes/bin/pip install --quiet --disable-pip-version-check --no-compile 'torch==2.14.*' 'transformers==5.27.*'
 	@$(TOOLS)/recipes/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps \
 		$(or $(CARGO_TARGET_DIR),target)/wheels/release/*.whl
 	@OMP_NUM_THREADS=1 PYTHONPATH=client-sdk/python $(TOOLS)/recipes/bin/python -m recipes \

@@ -4,7 +4,8 @@
 set -euo pipefail
 
 FOLDER=$(realpath -m "$1")
-VERSION=2.10
+# The latest on conda-forge.
+VERSION=2.14
 
 test ! -e "$FOLDER/installed-$VERSION" || exit 0
 rm -rf "$FOLDER"

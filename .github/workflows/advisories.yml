@@ -15,10 +15,10 @@ jobs:
     timeout-minutes: 30
     container: rust:1.100-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: cargo install cargo-deny --version 0.19.0 --locked --debug
+      - run: cargo install cargo-deny --version 0.22.3 --locked --debug
       - run: cargo deny --workspace --locked check advisories
       - if: ${{ !cancelled() }}
         run: cargo deny --manifest-path tfhe/Cargo.toml --locked check advisories

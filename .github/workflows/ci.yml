@@ -21,7 +21,7 @@ jobs:
       # Tests create network namespaces, build images and leave orphans to be reaped.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # CI compares with an earlier commit.
           fetch-depth: 0

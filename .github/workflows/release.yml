@@ -17,7 +17,7 @@ jobs:
       # For buildah.
       options: --privileged
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
@@ -28,7 +28,7 @@ jobs:
             { echo "the tag is $GITHUB_REF_NAME, but Cargo.toml has $version"; exit 1; }
       - run: apt-get update && apt-get install -y --no-install-recommends buildah
       - run: make release
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: target/dist
@@ -42,7 +42,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       # A draft, because a maintainer first signs SHA256SUMS.

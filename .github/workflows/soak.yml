@@ -18,12 +18,12 @@ jobs:
       # Tests create network namespaces, build images and leave orphans to be reaped.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       # Without micromamba, PyTorch takes several gigabytes.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: make soak

@@ -6,6 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
+from uuid import uuid4
 
 import numpy as np
 import pytest
@@ -50,11 +51,12 @@ class Here(Grid):
         self.app, self.configs, self.seen = app, configs, []
         #: Fields of a node's context that the server has changed.
         self.changes = {}
+        self.replies = {}
 
     def set_run(self, run):
         raise NotImplementedError
 
-    create_message = push_messages = pull_messages = set_run
+    create_message = set_run
 
     def get_node_ids(self):
         return range(1, len(self.configs) + 1)
@@ -74,6 +76,18 @@ class Here(Grid):
             replies = list(threads.map(self._answer, messages))
         self.seen += replies
         return replies
+
+    def push_messages(self, messages):
+        messages = list(messages)
+        ids = [uuid4().hex for _ in messages]
+        for message, message_id in zip(messages, ids, strict=True):
+            # As Flower's own grids do; the property has no setter.
+            vars(message.metadata)["_message_id"] = message_id
+        self.replies.update(zip(ids, self.send_and_receive(messages), strict=True))
+        return ids
+
+    def pull_messages(self, message_ids):
+        return [self.replies.pop(message_id) for message_id in message_ids]
 
 
 def banks(q, folder, count):
