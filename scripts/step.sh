@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One step of the checks: `step.sh NAME COMMAND...` runs it and notes its time, its CPU time and how many tests passed.
-# `step.sh --unchecked WHAT WHY` notes what could not be checked, which in CI is a failure. `--absent` does the same for data
-# outside the project, and never fails. `step.sh --report` prints all of it, and begins anew.
+# `step.sh --unchecked WHAT WHY` notes what could not be checked, which in CI is a failure.
+# `step.sh --report` prints all of it, and begins anew.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,8 +11,8 @@ UNCHECKED=$NOTES/unchecked.txt
 mkdir -p "$NOTES"
 
 case "$1" in
-	--unchecked | --absent)
-		if [ "$1" = --unchecked ] && [ -n "${CI:-}" ]; then
+	--unchecked)
+		if [ -n "${CI:-}" ]; then
 			echo "$2 cannot be checked, and must be in CI: $3" >&2
 			exit 1
 		fi

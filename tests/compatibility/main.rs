@@ -1,4 +1,6 @@
 //! What programs outside this repository rely on: signed models, and the log's public formats.
 
 mod final_model;
-mod log_vectors;
+mod outside_data {
+    mod log_vectors;
+}

@@ -9,4 +9,4 @@ mod unchecked;
 pub use balancer::balance;
 pub use bucket::Bucket;
 pub use postgres::{Pooler, Postgres};
-pub use unchecked::{report_absent, unchecked};
+pub use unchecked::{find_outside_data, unchecked};

@@ -1,6 +1,6 @@
-//! Checks that need a tool which is not here.
+//! Checks that need a tool or data which may not be here.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Notes what a test cannot check and why, for the last lines of `make test`.
@@ -8,16 +8,16 @@ use std::process::Command;
 /// # Panics
 /// In CI, where every tool has to be there.
 pub fn unchecked(what: &str, why: &str) {
-    assert!(note("--unchecked", what, why), "{what} must be tested in CI: {why}");
-}
-
-/// As [`unchecked`], for data that the project may not contain. A bare checkout passes CI without it.
-pub fn report_absent(what: &str, why: &str) {
-    assert!(note("--absent", what, why), "cannot run scripts/step.sh");
-}
-
-fn note(kind: &str, what: &str, why: &str) -> bool {
     eprintln!("not tested: {what}: {why}");
     let step = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/step.sh");
-    Command::new(step).args([kind, what, why]).status().is_ok_and(|noted| noted.success())
+    let noted = Command::new(step).args(["--unchecked", what, why]).status();
+    assert!(noted.is_ok_and(|noted| noted.success()), "{what} must be tested in CI: {why}");
+}
+
+/// Returns the folder of public data that the project may not contain. Its tests are ignored, and lie in a module `outside_data`.
+///
+/// # Panics
+/// If `QUORATE_OUTSIDE_DATA` is not set.
+pub fn find_outside_data() -> PathBuf {
+    std::env::var_os("QUORATE_OUTSIDE_DATA").expect("QUORATE_OUTSIDE_DATA names no folder").into()
 }

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use quorate_client::table::Table;
-use quorate_tests::report_absent;
 use quorate_tests::testbed::Testbed;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
@@ -12,7 +11,7 @@ use serde_json::Value;
 use super::sealed_models::{assert_says, run_loudly};
 use super::test_program;
 
-const PUBLIC_TABLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/data");
+const PUBLIC_TABLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../data");
 
 /// Parts of the warnings that count something in a table, and guess nothing.
 const FACTS: [&str; 8] = [
@@ -27,12 +26,8 @@ const FACTS: [&str; 8] = [
 ];
 
 /// Deals a public table to five banks at random, and fails if their training guesses at a fault.
-fn check_public_table(file: &str, flags: &str) {
-    let path = Path::new(PUBLIC_TABLES).join(file);
-    if !path.is_file() {
-        return report_absent("warnings on public tables", "../shared/data is missing");
-    }
-    let table = Table::read(&path).unwrap();
+fn check_public_table(folder: impl AsRef<Path>, file: &str, flags: &str) {
+    let table = Table::read(&folder.as_ref().join(file)).unwrap();
     let mut banks = vec![table.header().join(",") + "\n"; 5];
     let mut rng = ChaCha20Rng::seed_from_u64(1);
     for row in 0..table.rows() {
@@ -52,26 +47,38 @@ fn check_public_table(file: &str, flags: &str) {
 
 #[test]
 fn two_public_tables_give_no_false_warning() {
-    check_public_table("ionosphere.csv", "good");
-    check_public_table("fraud/motor_claim_fraud.csv.gz", "fraud");
+    check_public_table(PUBLIC_TABLES, "ionosphere.csv", "good");
+    check_public_table(PUBLIC_TABLES, "nursery.csv.gz", "rank");
 }
 
 mod long {
     #[test]
     fn the_other_public_tables_give_no_false_warning() {
-        for (file, flags) in [
+        for (file, target) in [
             ("adult.csv.gz", "income_gt_50k"),
             ("credit_default.csv.gz", "default"),
-            ("digits.csv.gz", "digit"),
             ("landsat.csv.gz", "soil"),
+            ("mnist7.csv.gz", "digit"),
+        ] {
+            super::check_public_table(super::PUBLIC_TABLES, file, target);
+        }
+    }
+}
+
+mod outside_data {
+    #[test]
+    #[ignore = "needs QUORATE_OUTSIDE_DATA"]
+    fn tables_of_frauds_and_images_give_no_false_warning() {
+        for (file, flags) in [
+            ("digits.csv.gz", "digit"),
             ("mnist.csv.gz", "digit"),
-            ("nursery.csv.gz", "rank"),
             ("fraud/card_two_days.csv.gz", "fraud"),
             ("fraud/companies.csv.gz", "bankrupt"),
             ("fraud/credit_baskets.csv.gz", "fraud"),
+            ("fraud/motor_claim_fraud.csv.gz", "fraud"),
             ("fraud/motor_policies.csv.gz", "injury_claim --ignore damage_claim"),
         ] {
-            super::check_public_table(file, flags);
+            super::check_public_table(quorate_tests::find_outside_data(), file, flags);
         }
     }
 }

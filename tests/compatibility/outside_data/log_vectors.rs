@@ -1,9 +1,7 @@
 //! Compares the formats of the verifiable log with public test vectors.
 //!
 //! The vectors come from transparency-dev/merkle, transparency-dev/tessera and FiloSottile/torchwood. They are not part of this
-//! repository.
-
-use std::path::Path;
+//! repository, but lie in the folder `tlog` of the outside data.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -15,30 +13,17 @@ use quorate_protocols::tlog::note::{CheckpointNote, NoteKey};
 use quorate_protocols::tlog::tiles::{TilePath, decode_bundle, encode_bundle};
 use quorate_protocols::tlog::tree::{LogTree, TreeNodes as _, is_consistent, is_included};
 use quorate_protocols::wire::Name;
-use quorate_tests::report_absent;
+use quorate_tests::find_outside_data;
 use serde_json::Value;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/data/tlog");
-
-/// Returns whether the vectors are present, and otherwise reports their absence.
-fn has_vectors() -> bool {
-    let is_present = Path::new(FOLDER).is_dir();
-    if !is_present {
-        report_absent("public vectors of the log", "../shared/data/tlog is missing");
-    }
-    is_present
-}
-
 fn read(file: &str) -> Vec<u8> {
-    std::fs::read(Path::new(FOLDER).join(file)).unwrap()
+    std::fs::read(find_outside_data().join("tlog").join(file)).unwrap()
 }
 
 /// The exception expects that no tree extends the empty tree. C2SP's `tlog-witness` requires the opposite.
 #[test]
+#[ignore = "needs QUORATE_OUTSIDE_DATA"]
 fn tree_proofs_agree_except_for_the_empty_tree() {
-    if !has_vectors() {
-        return;
-    }
     let cases: Vec<Value> = serde_json::from_slice(&read("proofs.json")).unwrap();
     let hash = |text: &Value| {
         let bytes = STANDARD.decode(text.as_str()?).ok()?;
@@ -67,10 +52,8 @@ fn tree_proofs_agree_except_for_the_empty_tree() {
 }
 
 #[test]
+#[ignore = "needs QUORATE_OUTSIDE_DATA"]
 fn tiles_and_notes_agree_at_every_size() {
-    if !has_vectors() {
-        return;
-    }
     let text = "example.com/log/testdata+33d7b496+AeHTu4Q3hEIMHNqc6fASMsq3rKNx280NI+oO5xCFkkSx";
     let key: NoteKey = text.parse().unwrap();
     assert_eq!(key.to_string(), text);
@@ -97,10 +80,8 @@ fn tiles_and_notes_agree_at_every_size() {
 }
 
 #[test]
+#[ignore = "needs QUORATE_OUTSIDE_DATA"]
 fn witness_requests_get_the_same_status() {
-    if !has_vectors() {
-        return;
-    }
     let file: Value = serde_json::from_slice(&read("witness-requests.json")).unwrap();
     let log_key = Hash::from(file["log_key_hex"].as_str().unwrap().parse::<Hex32>().unwrap());
     let mut log = KnownLog { keys: vec![VerifyKey(log_key.0)], last: None };
