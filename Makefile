@@ -27,9 +27,13 @@ BOUND := --manifest-path benches/bound/Cargo.toml --target-dir target --locked
 OWN_SCHEME := --manifest-path lab/example/Cargo.toml --target-dir target --locked --config Cargo.toml
 FUZZ := --manifest-path tests/fuzz/Cargo.toml --target-dir target --locked --config Cargo.toml
 
+# The folders of tfhe and of our crates that it uses.
+TFHE_SOURCES := tfhe crypto protocols runtime models client-sdk/src client-sdk/Cargo.toml Cargo.toml .cargo clippy.toml
+
 # With one small test program, cargo resolves the features of `make test`, which then compiles no library again.
 DEMO_BUILD := --no-default-features --bin quorate --test secret_types
 STEP := scripts/step.sh
+LINT_TFHE := $(STEP) "lints of tfhe" $(CARGO) clippy $(TFHE) --config Cargo.toml --all-targets
 TIERS := $(PYTHON) scripts/tiers.py
 TEST := $(CARGO) test --workspace --locked --no-fail-fast
 # Incremental compilation pays only after an edit, and slows the first build.
@@ -65,7 +69,8 @@ demo: setup
 	$(BUILT)/quorate demo --check $(DEMO_ARGS)
 	$(PYTHON) scripts/check_demo.py --out demo-out
 
-test: setup
+test:
+	@scripts/setup.sh $(if $(QUORATE_BUILD),clippy)
 	@echo "Compiling and running the first tier. The README says how long the first run takes."
 	@$(TIERS) first
 	@$(STEP) --report
@@ -75,56 +80,60 @@ test: setup
 # pytest runs one test at a time, so it runs beside the others.
 PYTHON_TESTS := short
 test-rest:
-	@scripts/setup.sh venv tests
+	@scripts/setup.sh venv tests clippy
 	@log=$$(mktemp); failed=0; \
 		$(STEP) "Python package" scripts/python.sh dev $(PYTHON_TESTS) >$$log 2>&1 & \
 		$(TIERS) second || failed=1; \
 		echo "Waiting for the tests in Python."; \
 		wait $$! || failed=1; cat $$log; rm $$log; exit $$failed
-	@$(STEP) "examples of the documentation" $(CARGO) quick --locked --doc
+	@$(STEP) "examples of the documentation" $(TIERS) test --doc
 	@$(STEP) "ciphertexts of python-paillier" scripts/phe_interop.sh
 	@$(STEP) --report
 
 test-all: PYTHON_TESTS := all
+test-all: export QUORATE_BUILD := full
 test-all: test test-rest lint weekly-checks
 	@$(TIERS) weekly
 	@$(STEP) --report
 
-# clippy compiles the tests' own builds. If `.ci/run` has set these variables for the tests too, nothing is compiled twice.
-lint: export RUSTC_WORKSPACE_WRAPPER := clippy-driver
-lint: export CLIPPY_ARGS := -Dwarnings
+# clippy has compiled the full build, so cargo only repeats its warnings.
+lint: export CARGO_BUILD_WARNINGS := deny
 lint:
 	@scripts/setup.sh rustfmt clippy
 	$(CARGO) fmt --all --check
 	for other in benches/bound lab/example tests/fuzz tfhe; do $(CARGO) fmt --manifest-path $$other/Cargo.toml --check; done
 # `cargo fmt` does not find the modules that the list of workloads declares.
 	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
+	@$(STEP) "lints of xtask" $(CARGO) clippy --locked -p xtask --all-targets
 	@$(STEP) "tests of xtask" $(CARGO) test --locked -p xtask --bin xtask
 	$(CARGO) xtask names >/dev/null
 	for check in layers licences imports lab warnings; do $(CARGO) xtask $$check; done
 	@$(TIERS) check $(DEMO_BUILD)
 # With the profiles of our Cargo.toml, the other workspaces find most of their dependencies checked.
-	@$(STEP) "lints of the bench beside Prio3" $(CARGO) clippy $(BOUND) --config Cargo.toml -- -D warnings
-	@$(STEP) "lints of tfhe" $(CARGO) clippy $(TFHE) --config Cargo.toml --all-targets -- -D warnings
+	@$(STEP) "lints of the bench beside Prio3" $(CARGO) clippy $(BOUND) --config Cargo.toml
+	@if [ -n "$(PASSED_COMMIT)" ] && git diff --quiet $(PASSED_COMMIT) -- $(TFHE_SOURCES) 2>/dev/null; then \
+		echo "tfhe and its dependencies are as in $(PASSED_COMMIT), which has passed."; else $(LINT_TFHE); fi
 	@$(STEP) "security of the lattice sets" $(PYTHON) scripts/lattice.py
 	@$(STEP) "graphs of pairwise masks" $(PYTHON) scripts/graph.py
 	@$(STEP) "second opinion" $(PYTHON) scripts/check_demo.py --self-test
 	@$(STEP) "bill of materials" $(PYTHON) server/deb/test_sbom.py
 
 # These compile for minutes and seldom fail, so `make test-all` and `make soak` run them in place of CI.
+weekly-checks: export CARGO_BUILD_WARNINGS := deny
 weekly-checks:
 	@scripts/setup.sh clippy
 # The workspace can hide a missing feature.
-	@$(STEP) "lints without the tests' features" $(CARGO) clippy --locked -p quorate-server --no-default-features -- -D warnings
+	@$(STEP) "lints without the tests' features" $(CARGO) clippy --locked -p quorate-server --no-default-features
 	@$(STEP) "quorate alone" $(CARGO) check --locked -p quorate-server
 	@$(STEP) "the Python package alone" $(CARGO) check --locked -p quorate-python
 	@$(STEP) "quorate-authority alone" $(CARGO) check --locked -p quorate-authority
-	@$(STEP) "lints of the fuzzers" $(CARGO) clippy $(FUZZ) --all-targets -- -D warnings
-	@$(STEP) "lints of a scheme of one's own" $(CARGO) clippy $(OWN_SCHEME) --all-targets -- -D warnings
+	@$(STEP) "lints of the fuzzers" $(CARGO) clippy $(FUZZ) --all-targets
+	@$(STEP) "lints of a scheme of one's own" $(CARGO) clippy $(OWN_SCHEME) --all-targets
 	@$(STEP) "a scheme of one's own" $(CARGO) test $(OWN_SCHEME)
 	@$(STEP) "documents" $(CARGO) doc --workspace --no-deps --locked
-	@$(STEP) "benches, once" $(TEST) --bench '*'
+	@$(STEP) "benches, once" $(TIERS) test --no-fail-fast --bench '*'
 # A workspace of its own, which is never built with the others.
+	@$(LINT_TFHE)
 	@$(STEP) "tests of tfhe" $(CARGO) test $(TFHE)
 	@$(STEP) "documents of tfhe" $(CARGO) doc $(TFHE) --no-deps
 
@@ -180,9 +189,9 @@ bench: setup
 	target/release/quorate bench vertical --rows 100000 --json
 
 soak: SEED := $(shell echo $$RANDOM)
-# Ignored tests that write fixtures, or need an earlier program.
-soak: CHORES := released::make seeds_of_the_fuzzers another_version newer_version
-soak: weekly-checks tfhe-example
+# Ignored tests that write fixtures, or need an earlier program or outside data.
+soak: CHORES := released::make seeds_of_the_fuzzers another_version newer_version $(if $(QUORATE_OUTSIDE_DATA),,outside_data)
+soak: test weekly-checks tfhe-example
 	@scripts/setup.sh venv tests
 	scripts/python.sh dev
 	@echo "To repeat this run: make soak SEED=$(SEED)"
@@ -190,14 +199,15 @@ soak: weekly-checks tfhe-example
 		QUORATE_SIM_SEEDS=$${QUORATE_SIM_SEEDS:-100000} QUORATE_CRASH_JOBS=$${QUORATE_CRASH_JOBS:-500}; \
 		RUST_TEST_THREADS=$$((2 * $$(nproc))) $(TEST) --release --lib --test '*' -- --include-ignored $(CHORES:%=--skip %)
 
+# Sanitizers need nightly Rust, which is often older than the version that we require.
 fuzz: setup
-	@command -v cargo-fuzz >/dev/null || { echo "needs: cargo install cargo-fuzz, and a nightly toolchain"; exit 1; }
-	cd tests/fuzz && for target in $$($(CARGO) +nightly fuzz list); do \
-		$(CARGO) +nightly fuzz run $$target -- -max_total_time=$(FUZZ_SECONDS); \
+	@command -v cargo-fuzz >/dev/null || $(CARGO) install cargo-fuzz --version '^0.13' --debug --locked --root $(TOOLS)
+	cd tests/fuzz && for target in $$($(CARGO) fuzz list); do \
+		$(CARGO) fuzz run --sanitizer none --codegen-units 16 $$target -- -max_total_time=$(FUZZ_SECONDS); \
 	done
 
 # The earlier program is built in a folder of its own.
-upgrade: EARLIER ?= 737f533c
+upgrade: EARLIER ?= 8f63ebd4
 upgrade: OLD := $(abspath $(or $(CARGO_TARGET_DIR),target))/earlier
 upgrade:
 	@scripts/setup.sh venv tests

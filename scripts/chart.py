@@ -25,7 +25,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 CHART = "server/helm/quorate"
 TOOLS = ROOT / "target/tools/kubernetes"
-RELEASED = "737f533c"
+RELEASED = "8f63ebd4"
 GROUPS = {
     "deployments": "apis/apps",
     "statefulsets": "apis/apps",

@@ -17,9 +17,9 @@ if ! "$VENV/bin/python" -c "import phe; assert phe.__version__ == '$VERSION'" 2>
 	fi
 fi
 
-# The features of `make test`, so that nothing is compiled twice.
-"${CARGO:-cargo}" build --locked --no-default-features --example phe_interop
+scripts/tiers.py build --example phe_interop
+EXAMPLE=${CARGO_TARGET_DIR:-target}/full/debug/examples/phe_interop
 mkdir -p "$OUT"
-target/debug/examples/phe_interop write "$OUT/ours.json"
+"$EXAMPLE" write "$OUT/ours.json"
 "$VENV/bin/python" scripts/phe_interop.py "$OUT/ours.json" "$OUT/theirs.json"
-target/debug/examples/phe_interop open "$OUT/theirs.json"
+"$EXAMPLE" open "$OUT/theirs.json"

@@ -3,8 +3,11 @@
 
 usage: tiers.py first | second | weekly    run a tier
        tiers.py list                       print the tier, program and name of every test
-       tiers.py build FLAGS...             cargo build with all features, into target/full
-       tiers.py check DEMO_FLAGS...        build all targets, and check the rules and the first tier's size
+       tiers.py build | test FLAGS...      run cargo on the full build
+       tiers.py check DEMO_FLAGS...        lint all targets, and check the rules and the quick build's size
+
+The full build has all features, is linted as it compiles, and lies in target/full. All tiers use it,
+except that `first` makes do with the quick build of `make demo` unless QUORATE_BUILD is `full`.
 """
 
 from __future__ import annotations
@@ -27,18 +30,19 @@ TIERS = ("first", "second", "weekly")
 
 #: The libraries, programs and build scripts that `make test` may compile. Say in the commit why you raise it.
 MAX_UNITS = 450
-#: The slowest libraries that have no feature of the second tier, which must therefore reuse them.
-SHARED_LIBRARIES = ("quorate_crypto", "quorate_protocols", "quorate_kernels")
+#: Ignored tests with this in their name run if the variable names the folder of their data.
+OUTSIDE_TESTS = "outside_data::"
+OUTSIDE_FOLDER = "QUORATE_OUTSIDE_DATA"
 
 #: The build of `make demo`, `make test` and `cargo quick`.
 QUICK = ["--no-default-features"]
-#: The packages whose tests depend on features. This build reuses the other's units, but does not replace its programs.
+#: It has a folder of its own, so that it does not replace the quick build's programs.
 FULL = [
-    *(f"-pquorate-{name}" for name in ("models", "runtime", "authority", "aggregator")),
-    *(f"-pquorate-{name}" for name in ("commands", "demo", "server", "python")),
-    *(f"-pquorate-{name}" for name in ("tests", "oracles", "benches")),
+    "--workspace",
+    "--exclude=xtask",
     "--features=quorate-python/test-switches",
     f"--target-dir={TARGET / 'full'}",
+    "--config=build.rustc-workspace-wrapper='clippy-driver'",
 ]
 
 
@@ -93,8 +97,12 @@ def compile_units(title: str, flags: list[str]) -> list[dict[str, Any]]:
     return [message for message in messages if message["reason"] == "compiler-artifact"]
 
 
-def compile_tests(title: str, flags: list[str]) -> dict[str, Program]:
-    units = compile_units(title, ["test", "--no-run", *flags])
+def compile_tests(is_quick: bool) -> list[Program]:
+    if is_quick:
+        units = compile_units("compiling the quick build", ["test", "--no-run", *QUICK, "--tests"])
+    else:
+        flags = ["test", "--no-run", *FULL, "--lib", "--test=*"]
+        units = compile_units("compiling the full build", flags)
     programs = [
         Program(unit["target"]["name"], unit["executable"], Path(unit["manifest_path"]).parent)
         for unit in units
@@ -102,46 +110,32 @@ def compile_tests(title: str, flags: list[str]) -> dict[str, Program]:
     ]
     if len({program.name for program in programs}) < len(programs):
         sys.exit(f"two test programs have the same name, so {RULES} is ambiguous; rename one")
-    return {program.name: program for program in programs}
+    return sorted(programs, key=lambda program: program.name)
 
 
-def compile_other_tests(quick: dict[str, Program]) -> dict[str, Program]:
-    """Returns every test program, from the build with all features if it depends on them or is not `quick`."""
-    (metadata,) = read_output([CARGO, "metadata", "--no-deps", "--format-version=1"])
-    targets = (one for package in json.loads(metadata)["packages"] for one in package["targets"])
-    missing = {target["name"] for target in targets if target["kind"] == ["test"]} - quick.keys()
-    # With `program`, cargo builds the `quorate-authority` that the image and the chart need.
-    named = [f"--test={name}" for name in sorted({"commands", "program", *missing})]
-    return quick | compile_tests("compiling with all features", [*FULL, "--lib", *named])
-
-
-def assign_tiers(only_first: bool) -> list[Test]:
-    """Returns each test once. A test that the first build lacks cannot be in the first tier."""
+def assign_tiers(is_quick: bool = False) -> list[Test]:
     rules = read_rules()
 
     def choose_tier(program: str, test: str) -> str:
         return next((rule.tier for rule in rules[::-1] if rule.matches(program, test)), "second")
 
-    tests = {}
-    quick = compile_tests("compiling the first tier", [*QUICK, "--tests"])
-    for program in quick.values():
-        for name in program.list_tests() - program.list_tests("--ignored"):
-            if choose_tier(program.name, name) == "first":
-                tests[program.name, name] = Test("first", program, name)
-    for program in [] if only_first else compile_other_tests(quick).values():
+    tests = []
+    for program in compile_tests(is_quick):
         ignored = program.list_tests("--ignored")
-        for name in program.list_tests():
+        if os.environ.get(OUTSIDE_FOLDER):
+            ignored = {name for name in ignored if OUTSIDE_TESTS not in name}
+        for name in sorted(program.list_tests()):
             tier = "ignored" if name in ignored else choose_tier(program.name, name)
-            test = Test("second" if tier == "first" else tier, program, name)
-            tests.setdefault((program.name, name), test)
-    return [tests[key] for key in sorted(tests)]
+            tests.append(Test(tier, program, name))
+    return tests
 
 
 def run_tier(tier: str) -> bool:
     # Most tests that start services wait much. Replicas do not: more of them than cores would look like jobs that hang.
     usual_threads = os.environ.get("RUST_TEST_THREADS", str(2 * CORES))
     batches: dict[tuple[Program, str], list[str]] = {}
-    for test in assign_tiers(only_first=tier == "first"):
+    is_quick = tier == "first" and os.environ.get("QUORATE_BUILD") != "full"
+    for test in assign_tiers(is_quick):
         if test.tier == tier:
             threads = str(CORES) if test.name.startswith("replicas::") else usual_threads
             batches.setdefault((test.program, threads), []).append(test.name)
@@ -149,7 +143,8 @@ def run_tier(tier: str) -> bool:
     environment = {"PROPTEST_RNG_SEED": "1", **os.environ}
     failed = []
     for (program, threads), names in batches.items():
-        line = [program.path, "--quiet", f"--test-threads={threads}", "--exact", *names]
+        flags = ["--quiet", f"--test-threads={threads}", "--include-ignored", "--exact"]
+        line = [program.path, *flags, *names]
         step = [STEP, f"{program.name}, {tier} tier", *line]
         if subprocess.run(step, cwd=program.package, env=environment).returncode != 0:
             failed.append(program.name)
@@ -159,9 +154,9 @@ def run_tier(tier: str) -> bool:
 
 
 def check(demo_flags: list[str]) -> list[str]:
-    tests = assign_tiers(only_first=False)
-    compile_units("compiling the examples", ["build", *QUICK, "--examples"])
-    compile_units("compiling the benches", ["build", *FULL, "--lib", "--bench=*"])
+    tests = assign_tiers()
+    flags = ["build", *FULL, "--lib", "--examples", "--bench=*"]
+    compile_units("compiling the examples and benches", flags)
     findings = [
         f"{RULES}: no test of {rule.program} has `{rule.part_of_name}` in its name; correct the rule"
         for rule in read_rules()
@@ -169,18 +164,12 @@ def check(demo_flags: list[str]) -> list[str]:
     ]
 
     def list_files(title: str, flags: list[str]) -> set[str]:
-        return {unit["filenames"][0] for unit in compile_units(title, ["build", *flags])}
+        return {unit["filenames"][0] for unit in compile_units(title, ["clippy", *flags])}
 
-    first = list_files("counting the units of the first tier", [*QUICK, "--tests"])
+    # Code can compile with all features, and fail without them.
+    first = list_files("lints of the quick build", [*QUICK, "--bins", "--tests"])
     demo = list_files("counting the units of the demo", demo_flags)
     findings += [f"`make demo` compiles {file}, and `make test` does not" for file in demo - first]
-    full = list_files("counting the units of the second tier", [*FULL, "--test=commands"])
-    for library in SHARED_LIBRARIES:
-        if not any(f"/lib{library}-" in file for file in first & full):
-            findings.append(
-                f"both tiers compile {library}; compare their `cargo tree -f '{{p}} {{f}}'`, "
-                "and add the missing features to tests/Cargo.toml"
-            )
     if len(first) > MAX_UNITS:
         findings.append(f"`make test` compiles {len(first)} units; MAX_UNITS allows {MAX_UNITS}")
     return findings
@@ -193,13 +182,15 @@ def main(action: str = "", *flags: str) -> int | str:
     if action in TIERS:
         return 0 if run_tier(action) else 1
     if action == "list":
-        for test in assign_tiers(only_first=False):
+        for test in assign_tiers():
             print(test.tier, test.program.name, test.name, sep="\t")
         return 0
     if action == "build":
         # With a test program, cargo resolves the tests' features, and so reuses their libraries.
         line = [CARGO, "build", "--locked", *FULL, "--test=commands", *flags]
         return subprocess.run(line, cwd=ROOT).returncode
+    if action == "test":
+        return subprocess.run([CARGO, "test", "--locked", *FULL, *flags], cwd=ROOT).returncode
     if action == "check":
         return "\n".join(check(list(flags))) or 0
     return __doc__

@@ -23,8 +23,10 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # CI compares with an earlier commit.
+          # A pull request is compared with its base.
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+        env:
+          PASSED_COMMIT: ${{ github.event.pull_request.base.sha }}
