@@ -4,6 +4,7 @@ use quorate_tests::testbed::{Testbed, text};
 use serde_json::Value;
 
 use super::sealed_models::{assert_says, run_loudly};
+use super::trained_models::{self, VERTICAL_LINEAR, VERTICAL_TREES};
 use super::two_commands::{copy_examples, list_cells, read};
 
 const BANKS: &str = "bank-1-may.csv bank-2-may.csv bank-3-may.csv --target fraud";
@@ -102,27 +103,15 @@ fn change_column(
 
 #[test]
 fn every_scorer_names_other_units_signs_and_unreadable_rows_and_obeys_the_limit() {
-    for (training, file, others, column) in [
-        (format!("{BANKS} --exact --rounds 3"), "bank-1-june.csv", "", "amount"),
-        (format!("{FIRMS} --rounds 4"), "lender.csv", "bureau.csv network.csv", "amount"),
-        (
-            format!("{FIRMS} --model logistic --rounds 1"),
-            "lender.csv",
-            "bureau.csv network.csv",
-            "amount",
-        ),
-        (
-            format!("{PAYMENTS} --rounds 3"),
-            "new.csv",
-            "bank1.csv bank2.csv bank3.csv",
-            "settlement_amount",
-        ),
+    let exact_trees = copy_examples();
+    exact_trees.run(&format!("train {BANKS} --exact --rounds 3 --validation-fraction 0.1"));
+    let payments = trained_models::PAYMENTS.copy_folder();
+    for (world, file, others, column) in [
+        (exact_trees, "bank-1-june.csv", "", "amount"),
+        (VERTICAL_TREES.copy_folder(), "lender.csv", "bureau.csv network.csv", "amount"),
+        (VERTICAL_LINEAR.copy_folder(), "lender.csv", "bureau.csv network.csv", "amount"),
+        (payments, "new.csv", "bank1.csv bank2.csv bank3.csv", "settlement_amount"),
     ] {
-        let world = copy_all_examples();
-        world.run(&format!(
-            "train {training} --validation-fraction {}",
-            if others.is_empty() { 0.1 } else { 0.0 }
-        ));
         let (good, predict) = (read(&world, file), format!("predict model.json {file} {others}"));
         world.run(&format!("{predict} --max-unusable-share 0.1"));
         let scale = |by: f64| {
@@ -158,14 +147,13 @@ fn gaps_in_a_category_are_broken_only_if_no_bank_had_any() {
 
 #[test]
 fn a_vertical_model_names_the_true_cause_and_scores_whom_a_partner_lacks() {
-    let world = copy_examples();
+    let world = VERTICAL_TREES.copy_folder();
     let (train, bureau) = (format!("train {FIRMS} --rounds 4"), read(&world, "bureau.csv"));
     world.write("bureau.csv", &format!("{bureau}{}", bureau.split_once('\n').unwrap().1));
     assert_says(&world.fail(&train), &["bureau.csv", "rows repeat an identifier"]);
     world.write("bureau.csv", &bureau.replacen("id,", "customer,", 1));
     assert_says(&world.fail(&train), &["bureau.csv", "rename the column"]);
     world.write("bureau.csv", &bureau);
-    world.run(&train);
     let predict = "predict model.json lender-june.csv bureau.csv network.csv";
     world.write("lender-june.csv", "id,income,amount\nstranger,50,50\n");
     assert_eq!(list_cells(&world.run(predict))[0][3], "alone: bureau lacks this identifier");
@@ -177,8 +165,7 @@ fn a_vertical_model_names_the_true_cause_and_scores_whom_a_partner_lacks() {
 
 #[test]
 fn the_alerts_of_a_vertical_model_are_its_highest_scores() {
-    let world = copy_examples();
-    world.run(&format!("train {FIRMS} --rounds 4"));
+    let world = VERTICAL_TREES.copy_folder();
     let predict = "predict model.json lender.csv bureau.csv network.csv";
     let scores = world.run(predict);
     let read_score = |cells: &[&str]| cells[2].parse::<f64>().unwrap();

@@ -58,6 +58,7 @@ mod tables;
 #[cfg(feature = "otlp")]
 mod traces;
 mod train;
+mod trained_models;
 mod true_warnings;
 mod two_commands;
 mod two_party_trees;

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::released::{fixture, tar};
 use super::sealed_models::{assert_says, create, run_loudly};
 use super::test_program;
+use super::trained_models::PAYMENTS;
 use super::two_commands::{list_cells, read, serve};
 
 const BANKS: [&str; 3] = ["bank0", "bank1", "bank2"];
@@ -110,7 +111,7 @@ fn two_commands_give_every_later_payment_a_score_or_a_reason() {
 }
 
 /// Returns a world with the README's files, whose accounts both send and receive.
-fn copy_examples() -> Testbed {
+pub(super) fn copy_examples() -> Testbed {
     let world = Testbed::new(test_program());
     for name in ["network", "new", "bank1", "bank2", "bank3"] {
         let example =
@@ -171,10 +172,8 @@ fn the_printed_figure_of_the_papers_forest_is_that_of_the_roles_model() {
 
 #[test]
 fn the_readmes_files_score_alike_in_other_spellings_and_a_wrong_unit_is_named() {
-    let world = copy_examples();
-    let command = super::two_commands::read_command("PV4FAD").replace("payments/", "");
-    world.write("model.html", "earlier");
-    let said = run_loudly(&world, &command.replace("bank?.csv", "bank1.csv bank2.csv bank3.csv"));
+    let world = PAYMENTS.copy_folder();
+    let said = PAYMENTS.stdout.clone() + &PAYMENTS.stderr;
     assert_says(&said, &["is better for network.", "model.html does not describe the new model"]);
     let predict = |flags: &str| {
         let done = world

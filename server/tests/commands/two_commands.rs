@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::sealed_models::{assert_says, create, run_loudly};
 use super::test_program;
+use super::trained_models::{EARLIER_REPORT, VERTICAL_LINEAR, VERTICAL_TREES};
 
 const FIRMS: [&str; 3] = ["lender", "bureau", "network"];
 const LATER: &str = "network-june.csv lender-june.csv bureau-june.csv";
@@ -66,13 +67,9 @@ fn hybrid_alpha_and_the_truex_hybrid_win_their_example_and_score_rows() {
 
 #[test]
 fn both_vertical_models_give_every_later_row_a_score_or_a_reason() {
-    let linear = read_command("FedV");
-    for (command, has_trees) in
-        [(linear.replace("--model logistic", "--rounds 19"), true), (linear, false)]
-    {
-        let world = copy_examples();
-        let summary: Value =
-            serde_json::from_str(&world.run(&format!("{command} --json"))).unwrap();
+    for (trained, has_trees) in [(&VERTICAL_TREES, true), (&VERTICAL_LINEAR, false)] {
+        let world = trained.copy_folder();
+        let summary: Value = serde_json::from_str(&trained.stdout).unwrap();
         let [own, joint] = ["own", "joint"]
             .map(|model| summary["banks"][0]["comparison"][model]["auc"].as_f64().unwrap());
         assert!(joint > own + 0.1, "{summary}");
@@ -104,11 +101,8 @@ fn both_vertical_models_give_every_later_row_a_score_or_a_reason() {
 
 #[test]
 fn a_model_without_a_report_warns_of_the_earlier_one_and_keeps_it() {
-    let world = copy_examples();
-    world.write("model.html", "earlier");
-    let said = run_loudly(&world, &format!("{} --rounds 1", read_command("FedV")));
-    assert_says(&said, &["model.html does not describe the new model"]);
-    assert_eq!(read(&world, "model.html"), "earlier");
+    assert_says(&VERTICAL_LINEAR.stderr, &["model.html does not describe the new model"]);
+    assert_eq!(read(&VERTICAL_LINEAR.copy_folder(), "model.html"), EARLIER_REPORT);
 }
 
 #[test]
