@@ -258,6 +258,16 @@ def test_strategies_that_need_single_replies_are_refused():
             flower.Secure(strategy, "http://127.0.0.1:9")
 
 
+def test_an_evaluation_without_any_reply_fails(tmp_path):
+    with quorate.local(parties=0) as q:
+        grid = Here(app([flower.secure]), banks(q, tmp_path, 3))
+        strategy = flower.Secure(FedAvg(), q.aggregator_url)
+        start = ArrayRecord({"w": Array(np.zeros(3)), "batches": Array(np.array(0))})
+        assert len(list(strategy.configure_evaluate(1, start, ConfigRecord(), grid))) == 3
+        with pytest.raises(RuntimeError, match="0 failed, 3 gave no answer"):
+            strategy.aggregate_evaluate(1, [])
+
+
 def test_what_is_wrong_at_a_bank_stays_in_its_log(tmp_path, caplog):
     with quorate.local(parties=0) as q:
         nodes = banks(q, tmp_path, 2)

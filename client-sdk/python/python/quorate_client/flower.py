@@ -596,6 +596,7 @@ class Secure(Strategy):
         self._nodes: list[int] = []
         self._asked = 0
         self._is_training = True
+        self._is_evaluating = False
         #: In a simulation: the folder of the nodes' stores, and the settings of their parties.
         self._stores: tempfile.TemporaryDirectory[str] | None = None
         self._simulation: dict[str, str] = {}
@@ -706,7 +707,8 @@ class Secure(Strategy):
         self, server_round: int, arrays: ArrayRecord, config: ConfigRecord, grid: Grid
     ) -> Iterable[Message]:
         """Returns the inner strategy's evaluation messages, with the job's id added."""
-        asked = self.strategy.configure_evaluate(server_round, arrays, config, grid)
+        asked = list(self.strategy.configure_evaluate(server_round, arrays, config, grid))
+        self._is_evaluating = bool(asked)
         return self._ask(asked, arrays, grid)
 
     def aggregate_evaluate(
@@ -714,7 +716,9 @@ class Secure(Strategy):
     ) -> MetricRecord | None:
         """Passes the mean of the evaluation replies to the inner strategy."""
         found = list(replies)
-        return self.strategy.aggregate_evaluate(server_round, self._one(found) if found else found)
+        if found or self._is_evaluating:
+            found = self._one(found)
+        return self.strategy.aggregate_evaluate(server_round, found)
 
     def summary(self) -> None:
         """Logs the summary of the inner strategy."""
