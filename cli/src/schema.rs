@@ -12,6 +12,7 @@ use quorate_client::learn::train::features::draft_scaling;
 use quorate_client::schema_file::{Conflict, PartySchema, SchemaDocument};
 use quorate_client::table::ReadOptions;
 use quorate_client::table::args::TableArgs;
+use quorate_protocols::text::quote;
 use quorate_service::say;
 use quorate_service::warning;
 use serde_json::json;
@@ -160,8 +161,9 @@ pub(super) fn infer(
 fn describe_target(schema: &SchemaDocument, target: &str) -> Option<Remark> {
     if let (Some(class), [other, _]) = (&schema.file.positive, schema.file.classes.as_slice()) {
         let text = format!(
-            "{class:?} is the positive class; to use {other:?}, set positive = {other:?} in the \
-             schema file"
+            "{class:?} is the positive class; to use {other:?}, set positive = {} in the \
+             schema file",
+            quote(other)
         );
         return Some(Remark::note(text).about(RemarkKind::PositiveClass, target));
     }

@@ -1,5 +1,7 @@
 //! Figures and texts of others, as people read them.
 
+use quorate_protocols::text::{is_spelling, quote};
+
 /// The level of values that are none of a category's.
 pub(super) const OTHER: &str = "(other)";
 
@@ -29,7 +31,7 @@ pub(crate) fn figure(value: f64) -> String {
 
 /// A user's text without what a terminal would obey.
 pub(super) fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
+    text.chars().map(|c| if is_spelling(c) { c } else { ' ' }).collect()
 }
 
 /// A name as a key of a TOML table.
@@ -38,10 +40,27 @@ pub(crate) fn key(name: &str) -> String {
     if !name.is_empty() && name.chars().all(bare) {
         return name.to_owned();
     }
-    quorate_protocols::text::restore_marks(&format!("{name:?}"))
+    quote(name)
 }
 
 /// The line for a table that writes two classes the other way round.
 pub(crate) fn swap_line(column: &str, class: &str, other: &str) -> String {
-    format!("values.{} = {{ {} = {other:?}, {} = {class:?} }}", key(column), key(class), key(other))
+    let pair = |from, to| format!("{} = {}", key(from), quote(to));
+    format!("values.{} = {{ {}, {} }}", key(column), pair(class, other), pair(other, class))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suggested_line_is_toml_whatever_its_names_hold() {
+        for name in ["net\u{a0}sum", "जून", "a\u{202e}b", "\u{e0041}", "\"\\\t\n\0'", "\\u{94b}"]
+        {
+            let line = swap_line(name, name, "other");
+            let table: toml::Table = line.parse().unwrap();
+            assert_eq!(table["values"][name]["other"].as_str(), Some(name), "{line}");
+            assert!(line.chars().all(is_spelling), "{line}");
+        }
+    }
 }

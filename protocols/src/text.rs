@@ -12,13 +12,16 @@ pub fn listed(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 
+/// Unicode calls these letters, but they draw nothing.
+const HANGUL_FILLERS: [char; 4] = ['\u{115f}', '\u{1160}', '\u{3164}', '\u{ffa0}'];
+
 /// Returns whether a reader sees this character as it is: a letter, mark, digit, sign or the plain space.
 #[must_use]
 pub fn is_printable(character: char) -> bool {
     match character.general_category_group() {
         GeneralCategoryGroup::Other => false,
         GeneralCategoryGroup::Separator => character == ' ',
-        _ => !only_shapes_neighbours(character),
+        _ => !only_shapes_neighbours(character) && !HANGUL_FILLERS.contains(&character),
     }
 }
 
@@ -33,6 +36,41 @@ fn only_shapes_neighbours(character: char) -> bool {
             | '\u{fe00}'..='\u{fe0f}'
             | '\u{e0100}'..='\u{e01ef}'
     )
+}
+
+/// Returns whether a message may show this character of a name as it is.
+#[must_use]
+pub fn is_spelling(character: char) -> bool {
+    is_printable(character) || only_shapes_neighbours(character)
+}
+
+/// Returns a name in quotation marks, as its owner spells it. The result is also a string of TOML.
+#[must_use]
+pub fn quote(name: &str) -> String {
+    let mut quoted = String::from('"');
+    for character in name.chars() {
+        match (character, u32::from(character)) {
+            ('"' | '\\' | '\t' | '\n' | '\r', _) => quoted.extend(character.escape_default()),
+            _ if is_spelling(character) => quoted.push(character),
+            (_, code @ ..=0xffff) => quoted += &format!("\\u{code:04X}"),
+            (_, code) => quoted += &format!("\\U{code:08X}"),
+        }
+    }
+    quoted + "\""
+}
+
+/// Returns a message in which every character that a terminal would obey or hide is written as its code. Line ends and tabs stay.
+#[must_use]
+pub fn escape_hidden(message: &str) -> String {
+    let mut shown = String::with_capacity(message.len());
+    for character in message.replace("\r\n", "\n").chars() {
+        if is_spelling(character) || matches!(character, '\n' | '\t') {
+            shown.push(character);
+        } else {
+            shown.extend(character.escape_unicode());
+        }
+    }
+    shown
 }
 
 /// Returns a message whose quoted names are as their owner wrote them.
@@ -60,7 +98,7 @@ pub fn restore_marks(message: &str) -> String {
 fn read_mark(text: &str) -> Option<(String, &str)> {
     let (digits, rest) = text.strip_prefix("u{")?.split_once('}')?;
     let mark = char::from_u32(u32::from_str_radix(digits, 16).ok()?)?;
-    (is_printable(mark) || only_shapes_neighbours(mark)).then(|| (mark.to_string(), rest))
+    is_spelling(mark).then(|| (mark.to_string(), rest))
 }
 
 /// Text without control characters and direction overrides.
@@ -122,8 +160,17 @@ mod tests {
         let spaces = "\u{a0}\u{2003}\u{2028}\u{2029}";
         let invisible = "\u{ad}\u{34f}\u{200b}\u{200d}\u{202e}\u{2066}\u{fe0f}\u{feff}\u{e0041}";
         let private_or_unassigned = "\u{e000}\u{ffff}";
-        for character in [controls, spaces, invisible, private_or_unassigned].concat().chars() {
+        let fillers = "\u{115f}\u{1160}\u{3164}\u{ffa0}";
+        let hidden = [controls, spaces, invisible, private_or_unassigned, fillers].concat();
+        for character in hidden.chars() {
             assert!(!is_printable(character), "{character:?}");
         }
+    }
+
+    #[test]
+    fn a_message_keeps_its_marks_and_lines_and_hides_nothing() {
+        let message = "जून\u{200d}\t\\u{1b}\r\n\u{1b}[2J\u{202e}\r\u{3164}";
+        let shown = "जून\u{200d}\t\\u{1b}\n\\u{1b}[2J\\u{202e}\\u{d}\\u{3164}";
+        assert_eq!(escape_hidden(message), shown);
     }
 }

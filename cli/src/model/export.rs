@@ -9,6 +9,7 @@ use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::result_file::replace_file;
+use quorate_protocols::text::quote;
 use quorate_service::say;
 use quorate_service::warning;
 use serde_json::json;
@@ -86,7 +87,7 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
     }
     eprintln!("The file computes {output}. It reads:");
     for input in inputs {
-        eprintln!("  {:?}: {}; if missing, {}", input.name, input.holds, input.missing);
+        eprintln!("  {}: {}; if missing, {}", quote(&input.name), input.holds, input.missing);
     }
     if args.format == ExportFormat::Xgboost {
         eprintln!(

@@ -7,6 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::learn::compare::{JointAndOwn, ModelQuality};
 use quorate_client::party::PartyEvent;
+use quorate_protocols::text::quote;
 use quorate_protocols::wire::Name;
 
 use super::progress;
@@ -118,10 +119,10 @@ fn line(event: &PartyEvent) -> String {
             )
         }
         PartyEvent::Joined { job, title, rounds: 0, .. } => {
-            format!("job {job} ({title:?}): joined")
+            format!("job {job} ({}): joined", quote(title))
         }
         PartyEvent::Joined { job, title, round, rounds } => {
-            format!("job {job} ({title:?}): round {round} of {rounds} is next")
+            format!("job {job} ({}): round {round} of {rounds} is next", quote(title))
         }
         PartyEvent::RoundEntered { round, attempt: 0 } => format!("round {round}: opened"),
         PartyEvent::RoundEntered { round, attempt } => {
@@ -209,7 +210,7 @@ fn line(event: &PartyEvent) -> String {
         }
         PartyEvent::PassedBy { job, title, why } => {
             let job = short(job);
-            format!("job {job} ({title:?}) is skipped: {why}")
+            format!("job {job} ({}) is skipped: {why}", quote(title))
         }
         PartyEvent::ModelKept { model, result } => {
             format!("{model} keeps its model; the result of this job is in {result}")
@@ -263,6 +264,15 @@ fn comparison_text(compared: &JointAndOwn) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_title_keeps_its_marks_and_shows_its_controls() {
+        let title = "जून ไม่ใช่\u{1b}".to_owned();
+        let job = Hex32([0; 32]);
+        let joined = PartyEvent::Joined { job, title, round: 0, rounds: 0 };
+        let lines = lines_of(&joined, &mut Vec::new());
+        assert_eq!(lines, [format!(r#"job {job} ("जून ไม่ใช่\u001B"): joined"#)]);
+    }
 
     #[test]
     fn the_end_of_a_long_job_repeats_its_warnings() {

@@ -45,6 +45,7 @@ use quorate_client::table::args::TableArgs;
 use quorate_client::table::{TableOrigin, spreadsheet_text, to_numpy};
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;
+use quorate_protocols::text::quote;
 use quorate_protocols::wire::Name;
 use quorate_runtime::store::StoreOptions;
 use quorate_service::commands::messages::{MessageLevel, is_json, tell, tell_parent};
@@ -608,11 +609,11 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
     let findings = inspect_table(party, &manifest, source).await?;
     findings.iter().for_each(|finding| party.report(&finding.to_event()));
     if findings.is_empty() {
-        say!("the data fit the job {:?}", manifest.title);
+        say!("the data fit the job {}", quote(&manifest.title));
     } else {
         say!(
-            "your columns fit the job {:?}, but the job may still fail; read the warnings above",
-            manifest.title
+            "your columns fit the job {}, but the job may still fail; read the warnings above",
+            quote(&manifest.title)
         );
     }
     Ok(findings)

@@ -22,6 +22,7 @@ use quorate_client::party::{DataSource, Party, PartyError};
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
+use quorate_protocols::text::quote;
 use quorate_runtime::internal::{inspect_store, is_behind};
 use quorate_runtime::store::folder;
 use quorate_service::commands::GlobalArgs;
@@ -321,8 +322,8 @@ fn announce(args: &MonthArgs, title: &str) {
         (false, None) => say!("{LIVE} is the model of {title}"),
         (false, Some(model)) => {
             say!(
-                "{LIVE} is the model {:?}; that of {title} is {}.joint.json",
-                model.title,
+                "{LIVE} is the model {}; that of {title} is {}.joint.json",
+                quote(&model.title),
                 args.month
             );
         }

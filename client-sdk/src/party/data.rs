@@ -20,6 +20,7 @@ use quorate_models::internal::{
 };
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::Code;
+use quorate_protocols::text::quote;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     Column, ColumnKind, LabelPrivacy, Schema, TargetKind, VerticalSpec, Workload,
@@ -220,7 +221,10 @@ impl DataSource {
         names.extend(customer.as_ref().filter(|_| workload.has_private_trees()));
         for name in names {
             columns.source_position(name).map_err(|error| {
-                NoColumn(format!("{error}. If yours has another name, add to your schema file: rename.NAME = {name:?}"))
+                NoColumn(format!(
+                    "{error}. If yours has another name, add to your schema file: rename.NAME = {}",
+                    quote(name)
+                ))
             })?;
         }
         Ok(())

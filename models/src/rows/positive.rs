@@ -8,6 +8,7 @@
 
 use std::fmt;
 
+use quorate_protocols::text::quote;
 use quorate_protocols::workload::Schema;
 
 use crate::error::LearnError;
@@ -82,7 +83,7 @@ impl fmt::Display for PositiveClass {
         let Self { class, other, is_default } = self;
         write!(f, "{class:?} is the positive class")?;
         if *is_default {
-            write!(f, " by default; to use {other:?}, set positive = {other:?}")?;
+            write!(f, " by default; to use {other:?}, set positive = {}", quote(other))?;
         }
         Ok(())
     }

@@ -11,6 +11,7 @@
 
 use std::borrow::Cow;
 
+use quorate_protocols::text::quote;
 use quorate_protocols::workload::{
     BoostSpec, Column, ColumnKind, ColumnPart, ColumnRole, Quantity, Schema,
 };
@@ -219,7 +220,8 @@ pub(crate) fn find_aimed_role(own: &Schema, job: &Schema) -> Option<String> {
         roles.find(|(name, role)| !own.columns.iter().any(|own| allows(own, name, role)))?;
     let what = match role {
         ColumnRole::ValidationDate => format!(
-            "a date (to allow that, add `{{ name = {name:?}, kind.role = \"validation-date\" }}` to its columns)"
+            "a date (to allow that, add `{{ name = {}, kind.role = \"validation-date\" }}` to its columns)",
+            quote(name)
         ),
         _ => "a weight within the job's bounds".to_owned(),
     };

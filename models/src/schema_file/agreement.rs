@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_protocols::internal::{Clock, ColumnTraits, round_range};
+use quorate_protocols::text::quote;
 use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, MAX_LEVELS, Missing, Quantity, Schema,
 };
@@ -632,7 +633,7 @@ const fn is_category(kind: &ColumnKind) -> bool {
 
 // Lines of dotted keys can be added one after the other.
 pub(super) fn rename_line(own: &str, job: &str) -> String {
-    format!("rename.{} = {job:?}", key(own))
+    format!("rename.{} = {}", key(own), quote(job))
 }
 
 fn ignore_line(column: &str) -> String {
@@ -643,7 +644,7 @@ fn ignore_line(column: &str) -> String {
 pub(super) fn values_line(column: &str, own: &[String], job: &[String]) -> String {
     let pair = |text: &String| {
         let job = counterpart(text, own, job).map_or(OPEN, String::as_str);
-        format!("{} = {job:?}", key(text))
+        format!("{} = {}", key(text), quote(job))
     };
     let pairs: Vec<String> = own.iter().map(pair).collect();
     format!("values.{} = {{ {} }}", key(column), pairs.join(", "))

@@ -1,6 +1,7 @@
 //! Joins the targets of several schema files: their classes, or the range of a number.
 
 use quorate_protocols::internal::centre_range;
+use quorate_protocols::text::quote;
 
 use super::PartySchema;
 use super::agreement::{OPEN, SchemaJoin, find_commonest, keys, rename_line};
@@ -164,7 +165,8 @@ impl SchemaJoin<'_> {
                 self.notes.push(Remark::note(note).about(RemarkKind::PositiveClass, target));
             }
             Err(error) => {
-                let line = format!("positive = {:?}", classes.last().map_or("", String::as_str));
+                let line =
+                    format!("positive = {}", quote(classes.last().map_or("", String::as_str)));
                 self.conflict(target, &[*party], error.to_string(), line);
             }
             Ok(None) => {}
@@ -194,6 +196,7 @@ fn classes_line(
         return None;
     }
     let pairs = own.iter().zip(&job).filter(|(own, job)| meaning(own) != meaning(job));
-    let pairs: Vec<String> = pairs.map(|(own, job)| format!("{} = {job:?}", key(own))).collect();
+    let pairs: Vec<String> =
+        pairs.map(|(own, job)| format!("{} = {}", key(own), quote(job))).collect();
     Some(format!("values.{} = {{ {} }}", key(target), pairs.join(", ")))
 }

@@ -15,3 +15,14 @@ fn an_error_is_one_json_object_if_the_parent_asks() {
         assert_eq!(said.trim_end(), text(&plain.stderr).trim_end());
     }
 }
+
+#[test]
+fn an_error_shows_the_controls_in_a_file_of_others_as_codes() {
+    let testbed = Testbed::new(test_program());
+    testbed.write("key.toml", "\"a\\u001B[2Jb\" = 1\r\n");
+    testbed.write("table.csv", "a\u{202e}b,जून\n1,2\n");
+    let said = testbed.fail("schema check key.toml key.toml");
+    assert!(said.contains("a\\u{1b}[2Jb") && !said.contains('\u{1b}'), "{said}");
+    let said = testbed.fail("schema infer table.csv --target lost");
+    assert!(said.contains("a\\u{202e}b, जून") && !said.contains('\u{202e}'), "{said}");
+}

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use quorate_models::internal::{KeyRule, PaymentRules, Remark, find_scaling_fault};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
+use quorate_protocols::text::quote;
 use quorate_protocols::workload::{ColumnRole, Schema, Workload, WorkloadKind};
 
 use super::gate::Gate;
@@ -218,7 +219,8 @@ impl TableCheck<'_> {
                 false => (
                     "holds out",
                     format!(
-                        "add `{{ name = {name:?}, kind.role = \"validation-date\" }}` to its columns"
+                        "add `{{ name = {}, kind.role = \"validation-date\" }}` to its columns",
+                        quote(name)
                     ),
                 ),
             };

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate_protocols::text::restore_marks;
+use quorate_protocols::text::{escape_hidden, restore_marks};
 use serde::{Deserialize, Serialize};
 
 /// The flag with which `quorate train` and the Python package ask for one JSON object per message.
@@ -51,7 +51,7 @@ pub fn is_json() -> bool {
 
 /// Prints a message.
 pub fn tell(level: MessageLevel, text: impl Display) {
-    let text = restore_marks(&text.to_string());
+    let text = escape_hidden(&restore_marks(&text.to_string()));
     match level {
         _ if is_json() => tell_parent(&Message { level, text }),
         MessageLevel::Saved => tell_plain(text),
