@@ -10,7 +10,7 @@ trap 'kill "${services[@]}"; rm -rf "$work"' EXIT
 cd "$work"
 
 serve() {
-    "$program" "$@" --store "$1" --listen 127.0.0.1:0 >"$1.out" 2>"$1.log" &
+    "$program" "$@" --store "$1" --enrolment open --listen 127.0.0.1:0 >"$1.out" 2>"$1.log" &
     services+=($!)
     until grep -qs 'listening on' "$1.out"; do kill -0 $! && sleep 0.2; done
     url=http://$(sed 's/listening on //' "$1.out")

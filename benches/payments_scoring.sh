@@ -27,9 +27,9 @@ run_job() {
 	for bank in "${banks[@]}"; do wait "$bank"; done
 }
 
-"$Q" authority --name auth --store auth --listen "$AUTHORITY" 2>auth.log &
+"$Q" authority --name auth --store auth --enrolment open --listen "$AUTHORITY" 2>auth.log &
 authority=$!
-"$Q" aggregator --store agg --listen "127.0.0.1:$PORT" --authority "http://$AUTHORITY" 2>agg.log &
+"$Q" aggregator --store agg --enrolment open --listen "127.0.0.1:$PORT" --authority "http://$AUTHORITY" 2>agg.log &
 aggregator=$!
 "$Q" data payments --rows 12000 --banks 3 --anomaly-rate 0.02 --out data
 head -n 2001 data/network.csv >labelled.csv

@@ -66,7 +66,7 @@ class Deployment(contextlib.ExitStack):
 
     def serve(self, name: str, *words: str) -> str:
         """Starts a service, and returns its URL once it is ready."""
-        self.start(name, *words, "--listen", "127.0.0.1:0")
+        self.start(name, *words, "--enrolment", "open", "--listen", "127.0.0.1:0")
         while not (found := re.search(r"listening on (\S+:\d+)\n", self.read_log(name))):
             self.pause()
         url = f"http://{found[1]}"

@@ -14,9 +14,9 @@ echo "Generating payments, and inviting the parties."
 quorate data payments --rows $((8000 + NEW)) --banks 3 --anomaly-rate 0.02 --out data
 head -n 8001 data/network.csv >labelled.csv
 sed -e 2,8001d -e 's/,[01]$/,/' data/network.csv >new.csv
-quorate authority --name auth --store auth --listen "127.0.0.1:$((PORT + 1))" --enrolment invited >auth.log 2>&1 &
+quorate authority --name auth --store auth --listen "127.0.0.1:$((PORT + 1))" >auth.log 2>&1 &
 quorate invite --aggregator --store auth | quorate join --store agg >/dev/null
-quorate aggregator --store agg --listen "127.0.0.1:$PORT" --enrolment invited >agg.log 2>&1 &
+quorate aggregator --store agg --listen "127.0.0.1:$PORT" >agg.log 2>&1 &
 quorate invite --store agg >agg.invite
 quorate join --store auth agg.invite >/dev/null
 quorate token create analyst --role creator --store agg >token

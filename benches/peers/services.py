@@ -90,6 +90,7 @@ class Services:
         listen = self.urls[role].removeprefix("http://")
         command = role.partition("-")[0]
         line = [str(self.binary), command, "--store", str(self.folder / role), "--listen", listen]
+        line += ["--enrolment", "open"]
         self.running[role] = subprocess.Popen([*line, *arguments], stdout=log, stderr=log)
 
     def command(self, arguments: list[str]) -> str:

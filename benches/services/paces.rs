@@ -109,13 +109,13 @@ async fn trained(
 
 async fn measure(binary: &Path, rounds: u32) -> anyhow::Result<serde_json::Value> {
     let folder = std::env::temp_dir().join(format!("quorate-paces-{}", std::process::id()));
-    let authority = ["authority", "--name", "auth-1"];
+    let authority = ["authority", "--name", "auth-1", "--enrolment", "open"];
     let authority = start_service(binary, &folder.join("authority"), &authority, &[])?;
     let url = authority.url();
     let aggregator = start_service(
         binary,
         &folder.join("aggregator"),
-        &["aggregator", "--authority", &url],
+        &["aggregator", "--authority", &url, "--enrolment", "open"],
         &[],
     )?;
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../data/mnist7.csv.gz");

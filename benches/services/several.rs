@@ -33,14 +33,14 @@ impl Several {
         count: usize,
     ) -> anyhow::Result<(Self, String)> {
         let (postgres, bucket) = (Postgres::start(), Bucket::start());
-        let authority = ["authority", "--name", "auth-1"];
+        let authority = ["authority", "--name", "auth-1", "--enrolment", "open"];
         let authority = start_service(binary, &folder.join("authority"), &authority, &[])?;
         let (mut variables, database) = (bucket.settings().to_vec(), postgres.database());
         variables.push(("QUORATE_DATABASE", database.clone()));
         variables.push(("QUORATE_VECTORS", bucket.url()));
         variables.push(("QUORATE_LOG", "info".to_owned()));
         let at = authority.url();
-        let role = ["aggregator", "--authority", &at];
+        let role = ["aggregator", "--authority", &at, "--enrolment", "open"];
         let aggregators = (0..count)
             .map(|at| start_service(binary, &folder.join(at.to_string()), &role, &variables));
         let aggregators = aggregators.collect::<anyhow::Result<Vec<_>>>()?;

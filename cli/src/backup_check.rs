@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 use quorate_authority::encrypted;
 use quorate_authority::recovery::{describe_backup, describe_store, is_of_authority};
 use quorate_client::internal::Decision;
+use quorate_client::internal::create_file;
 use quorate_client::keys::party_of;
 use quorate_runtime::accountant::Accountant;
 use quorate_runtime::identity::StoredIdentity;
@@ -71,7 +73,10 @@ async fn read(
     identity: Option<&Path>,
     store_args: &StoreArgs,
 ) -> anyhow::Result<BackupContents> {
-    let scratch = tempfile::tempdir().context("cannot create a folder in TMPDIR")?;
+    let scratch = tempfile::Builder::new()
+        .permissions(fs::Permissions::from_mode(0o700))
+        .tempdir()
+        .context("cannot create a folder in TMPDIR")?;
     let copy = scratch.path().join("store");
     fs::create_dir(&copy)?;
     let vectors = if backup.is_dir() {
@@ -83,7 +88,7 @@ async fn read(
         for name in [DATABASE.to_owned(), format!("{DATABASE}-wal")] {
             if backup.join(&name).exists() {
                 let mut from = fs::File::open(backup.join(&name))?;
-                std::io::copy(&mut from, &mut fs::File::create(copy.join(&name))?)?;
+                std::io::copy(&mut from, &mut create_file(&copy.join(&name))?)?;
             }
         }
         backup

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorate_client::learn::model_document::{ModelDocument, ModelOrigin};
-use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_protocols::internal::TreeKind;
 use quorate_protocols::policy::NoiseSpec;
@@ -274,9 +273,9 @@ pub(super) fn trees_from(model: &ModelDocument, origin: &ModelOrigin) -> String 
 }
 
 /// What the noise of a model's opened sums costs.
-pub(super) fn spent(noise: &NoiseSpec, model: &ModelFile) -> anyhow::Result<String> {
+pub(super) fn spent(noise: &NoiseSpec, model: &ModelDocument) -> anyhow::Result<String> {
     let epsilon = noise.epsilon_of(u32::try_from(model.history.len()).unwrap_or(u32::MAX));
-    let is_continued = model.workload.rounds() as usize > model.history.len();
+    let is_continued = model.provenance.origin.is_some();
     let rest = match is_continued && model.workload.has_private_trees() {
         true => ", for this job alone; earlier jobs of the same model add to it",
         false => "",
@@ -313,7 +312,9 @@ pub(super) fn holds(kind: &ColumnKind, model: &ModelDocument) -> String {
         ColumnKind::Numeric { offset, scale_log2 } => {
             format!("number, {}", range(*offset, *scale_log2))
         }
-        ColumnKind::Category { levels } => format!("one of {}", some(levels)),
+        ColumnKind::Category { levels } | ColumnKind::Codes { levels } => {
+            format!("one of {}", some(levels))
+        }
         ColumnKind::Measure { of, offset, scale_log2, missing } => {
             let of = match of {
                 Quantity::Number => "number",

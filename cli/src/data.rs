@@ -7,6 +7,7 @@ use anyhow::{Context as _, ensure};
 use clap::{Args, Subcommand};
 use quorate_client::internal::{InventedTable, invent_tables};
 use quorate_client::payments::generate::{self, PaymentsSpec};
+use quorate_client::result_file::replace_file;
 use quorate_service::say;
 use serde_json::json;
 
@@ -102,7 +103,8 @@ fn write_banks(args: &BanksArgs) -> anyhow::Result<()> {
     let mut files = Vec::new();
     for InventedTable { file_name, text, rows, frauds } in invent_tables(args.seed) {
         let file = args.out.join(file_name);
-        fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
+        replace_file(&file, text.as_ref())
+            .with_context(|| format!("cannot write {}", file.display()))?;
         if !args.json {
             say!("{}: {rows} payments, {frauds} of them frauds", file.display());
         }

@@ -15,7 +15,7 @@ use quorate_service::commands::operator_args::Operator;
 use quorate_service::commands::serve::parse_name;
 use serde_json::json;
 
-use super::switched::{is_open, say_switched};
+use super::output_file::close_standard_output;
 
 /// The aggregator as a recipient, in the name of a file.
 const AGGREGATOR: &str = "aggregator";
@@ -71,16 +71,15 @@ pub(super) async fn run(args: InviteArgs) -> anyhow::Result<()> {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         made.with_context(|| format!("cannot create {}", folder.display()))?;
     }
-    let mut was_open = is_open(&known).await;
+    if args.out.is_none() && known.kind == ServiceKind::Authority {
+        close_standard_output()?;
+    }
     let mut results = Vec::new();
     for (role, name) in recipients {
         let (organisation, days, replace) = (args.organisation.clone(), args.days, args.replace);
         let asked = NewInvitation { role, name, organisation, days, replace };
         let lines: Vec<NewLine> =
             service.post("/v1/invitations", serde_json::to_vec(&asked)?).await?;
-        if std::mem::take(&mut was_open) {
-            say_switched(&service, &known, (args.operator.folder(), false), args.aggregator).await;
-        }
         for new in lines {
             let Some(folder) = &args.out else {
                 let name = new.name.as_ref().filter(|_| args.all).map(|name| format!("{name}  "));

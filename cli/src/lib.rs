@@ -36,7 +36,6 @@ mod security;
 mod shared;
 mod shell;
 mod store;
-mod switched;
 mod token;
 mod train;
 mod unusable;

@@ -166,3 +166,18 @@ fn recognise(head: &[u8]) -> Option<&'static str> {
         (is_raw_key || is_one_word || text.lines().any(begins_key)).then_some("a key")
     }
 }
+
+/// Closes standard output to other users, if it is a file. A command calls this before it prints a credential.
+pub(super) fn close_standard_output() -> anyhow::Result<()> {
+    use rustix::fs::{FileType, Mode, fchmod, fstat};
+    let output = std::io::stdout();
+    let found = fstat(&output)?;
+    let mode = Mode::from_raw_mode(found.st_mode);
+    let others = Mode::RWXG | Mode::RWXO;
+    if FileType::from_raw_mode(found.st_mode).is_file() && mode.intersects(others) {
+        fchmod(&output, mode - others).map_err(|error| {
+            anyhow::anyhow!("other users can read the output file, and it cannot be closed ({error}); write to a file of your own")
+        })?;
+    }
+    Ok(())
+}

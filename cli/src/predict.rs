@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
+use quorate_client::internal::create_file;
 use quorate_client::internal::{JoinedModel, PaymentsModel, ScoredTable, ScoringInput};
 use quorate_client::learn::boost::{OwnCovers, XgboostFile};
 use quorate_client::learn::data::{Dataset, Table};
@@ -46,7 +47,8 @@ pub(super) struct PredictArgs {
     /// Column that identifies a row, written next to its score. The default is `id`, if the table has it.
     #[arg(long, value_name = "COLUMN")]
     id: Option<String>,
-    /// Schema file whose keys `rename`, `values` and `units` map the table to the model's columns.
+    /// Schema file whose formats and keys `rename`, `values` and `units` map the table to the model's columns. An adapted
+    /// model has those of its bank.
     #[arg(long, value_name = "FILE.toml")]
     schema: Option<PathBuf>,
     #[command(flatten)]
@@ -162,12 +164,17 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
     } else {
         (0..table.rows()).collect()
     };
-    let has_reasons = are_alerts && scored.explain(&model, None, &[0]).is_ok();
+    let may_explain = are_alerts || args.reasons.is_some() || args.contributions.is_some();
+    let covers =
+        may_explain.then(|| OwnCovers::read_beside(&args.model, &model)).transpose()?.flatten();
+    let is_default = are_alerts && args.reasons.is_none();
+    let has_reasons = is_default && scored.explain(&model, covers.as_ref(), &[0]).is_ok();
+    if is_default && covers.is_none() && model.workload.is_sealed() {
+        note!("{}", OwnCovers::NO_REASONS);
+    }
     let count = args.reasons.unwrap_or(if has_reasons { 3 } else { 0 });
     let reasons = (count > 0 || args.contributions.is_some())
-        .then(|| {
-            anyhow::Ok(scored.explain(&model, read_covers(&args.model, &model)?.as_ref(), &rows)?)
-        })
+        .then(|| scored.explain(&model, covers.as_ref(), &rows))
         .transpose()?;
     let ScoredTable { table, data, scores, expected_losses, .. } = scored;
     if let (Some(path), Some(reasons)) = (&args.contributions, &reasons) {
@@ -215,7 +222,7 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
 
 fn open_output(args: &PredictArgs) -> anyhow::Result<Box<dyn Write>> {
     let Some(path) = &args.out else { return Ok(Box::new(StandardOutput)) };
-    let file = std::fs::File::create(path);
+    let file = create_file(path);
     Ok(Box::new(file.with_context(|| format!("cannot write {}", path.display()))?))
 }
 
@@ -237,19 +244,6 @@ fn score(
     args.limits.check_names(|| schema.column_names())?;
     args.limits.enforce("", &scored.check)?;
     Ok(scored)
-}
-
-/// Returns the covers beside a model's file.
-fn read_covers(path: &Path, model: &ModelDocument) -> anyhow::Result<Option<OwnCovers>> {
-    let covers = OwnCovers::read_beside(path, model)?;
-    if covers.is_none() && model.workload.is_sealed() {
-        note!(
-            "the reasons weigh all leaves equally, because {} has no covers for this model; `quorate party --model` \
-             writes those of your rows",
-            OwnCovers::locate(path).display()
-        );
-    }
-    Ok(covers)
 }
 
 /// Returns the first column that the model does not use, and whose first rows all have different values.

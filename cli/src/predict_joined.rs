@@ -25,7 +25,7 @@ pub(super) fn read_party_table(
     let mut source = DataSource::from(TableOrigin::File(file.to_owned()));
     let options =
         options.keeping(&schema.file.identifiers).keeping(&job.identifiers).matching(rule);
-    (source.options, source.own) = (schema.declare_zones(options), schema.file.own());
+    (source.options, source.own) = (schema.declare_formats(options), schema.file.own());
     let columns = job.columns.iter().map(|column| &column.name).chain(&job.identifiers);
     let names = Vec::from_iter(columns.chain(job.target.iter().filter(|_| with_target)));
     let table = read_table(&source, names.iter().map(|name| name.as_str()))?;

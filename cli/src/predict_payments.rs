@@ -33,7 +33,7 @@ pub(super) fn read_with<T>(
     let schema = schema.unwrap_or_default();
     let schema = if rules == PaymentRules::Current { schema.to_payments()? } else { schema };
     let (origin, options) =
-        (&TableOrigin::File(file.to_owned()), &schema.declare_zones(options.clone()));
+        (&TableOrigin::File(file.to_owned()), &schema.declare_formats(options.clone()));
     Ok(read(PaymentsSource { origin, options, mapping: &schema.file.own() })?)
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::Context as _;
+use quorate_client::internal::create_file;
 use quorate_client::learn::data::Table;
 use quorate_client::table::{Decimal, spreadsheet_text};
 
@@ -30,7 +31,7 @@ pub(super) fn write(
     rows: impl Iterator<Item = Vec<String>>,
 ) -> anyhow::Result<()> {
     let writing = || format!("cannot write {}", file.display());
-    let mut writer = csv::Writer::from_path(file).with_context(writing)?;
+    let mut writer = csv::Writer::from_writer(create_file(file).with_context(writing)?);
     for row in std::iter::once(header).chain(rows) {
         writer
             .write_record(row.iter().map(|cell| spreadsheet_text(cell).into_owned()))

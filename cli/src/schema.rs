@@ -41,7 +41,7 @@ enum SchemaAction {
         #[arg(long = "identifier", value_name = "COLUMN", conflicts_with = "weight")]
         identifiers: Vec<String>,
         #[command(flatten)]
-        columns: ColumnFlags,
+        columns: Box<ColumnFlags>,
         /// Output as a JSON object with the keys `schema` and `notes`.
         #[arg(long)]
         json: bool,
@@ -89,6 +89,12 @@ pub(super) struct ColumnFlags {
     /// covers all rows of a customer.
     #[arg(long, value_name = "COLUMN", requires = "target")]
     pub(super) customer: Option<String>,
+    /// Key in that column which stands for no customer, such as the card number of all guests. Can be repeated.
+    #[arg(long = "placeholder", value_name = "KEY", requires = "customer")]
+    placeholders: Vec<String>,
+    /// Confirmation that a key with a large share of the rows is one customer.
+    #[arg(long, requires = "customer")]
+    large_customers: bool,
     /// Columns that hold category codes rather than amounts.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     categorical: Vec<String>,
@@ -138,11 +144,13 @@ pub(super) fn infer(
     identifiers: &[String],
     flags: &ColumnFlags,
 ) -> anyhow::Result<InferredSchema> {
-    let ColumnFlags { positive, weight, customer, categorical, numeric, ignore, keep } = flags;
+    let ColumnFlags { positive, weight, customer, categorical, numeric, ignore, keep, .. } = flags;
     let ignored = ignore.iter().chain(weight).chain(customer).cloned().collect();
     let hints = Hints { categorical: categorical.clone(), ignored };
     let options = PartySchema::prepare_reading(options, target, identifiers, &hints);
+    let options = options.keeping(customer.as_slice());
     let mut table = Table::read_with(file, &options)?;
+    table.check_encoding()?;
     table.declare_numeric(numeric, categorical)?;
     let (mut schema, report) = infer_schema_file(&table, target, identifiers, &hints, keep)?;
     if let Some(positive) = positive {
@@ -150,6 +158,9 @@ pub(super) fn infer(
     }
     weight.iter().try_for_each(|name| schema.declare_weight(&table, name))?;
     customer.iter().try_for_each(|name| schema.declare_customer(&table, name))?;
+    schema.placeholders.clone_from(&flags.placeholders);
+    schema.large_customers = flags.large_customers;
+    schema.check_customers(&table)?;
     Ok(InferredSchema {
         warnings: table.notes().iter().map(Remark::warning).chain(report.remarks).collect(),
         omissions: report.omitted.iter().map(OmittedColumn::to_remark).collect(),

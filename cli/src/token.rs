@@ -25,7 +25,7 @@ use serde_json::Value;
 
 use super::join::from_input;
 use super::log::fetch_trail;
-use super::switched::{is_open, say_switched};
+use super::output_file::close_standard_output;
 
 /// Arguments of `quorate token`.
 #[derive(Debug, Args)]
@@ -130,12 +130,9 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             let mut request = TokenRequest::from(NewToken { name, role, days });
             request.earlier_jobs = earlier_jobs;
             let asked = serde_json::to_vec(&request)?;
-            let (service, known) = operator.service()?;
-            let was_open = is_open(&known).await;
+            let (service, _) = operator.service()?;
+            close_standard_output()?;
             let made: Value = service.post("/v1/tokens", asked).await?;
-            if was_open {
-                say_switched(&service, &known, (operator.folder(), earlier_jobs), false).await;
-            }
             if let Some(time) = made["expires_s"].as_u64().filter(|_| !json).map(format_time) {
                 eprintln!("note: token {} expires at {time}", request.name);
             }
@@ -161,6 +158,7 @@ pub(super) async fn run(args: TokenArgs) -> anyhow::Result<()> {
             }
         }
         TokenAction::Update { token, json } => {
+            close_standard_output()?;
             let line = update(token_in(&token)?, &lines_in(&from_input()?)?)?;
             eprintln!(
                 "note: the token is for the aggregator at {}",

@@ -9,6 +9,7 @@ use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::{RowCut, RowLimit};
 use quorate_client::party::{read_bank_records, read_log_policy};
+use quorate_client::result_file::replace_file;
 use quorate_protocols::internal::{LogAudit, LogEvidence, PlacedExport};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::tlog::policy::LogPolicy;
@@ -222,6 +223,6 @@ fn print_report(report: &LogAudit, as_json: bool, page: Option<&Path>) -> anyhow
     try_write_line(format_args!("{}", text.trim_end()))
         .context("cannot write to standard output")?;
     let Some(page) = page else { return Ok(()) };
-    std::fs::write(page, format_log_page(report))
+    replace_file(page, format_log_page(report).as_bytes())
         .with_context(|| format!("cannot write {}", page.display()))
 }

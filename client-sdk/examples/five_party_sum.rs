@@ -1,8 +1,8 @@
 //! Five parties sum vectors that nobody else sees. Start two services first:
 //!
 //! ```text
-//! quorate authority --name auth-1 --listen 127.0.0.1:7101 --store ./auth-1
-//! quorate aggregator --listen 127.0.0.1:7100 --store ./agg --authority http://127.0.0.1:7101
+//! quorate authority --name auth-1 --listen 127.0.0.1:7101 --store ./auth-1 --enrolment open
+//! quorate aggregator --listen 127.0.0.1:7100 --store ./agg --enrolment open --authority http://127.0.0.1:7101
 //! cargo run --example five_party_sum -- http://127.0.0.1:7100 http://127.0.0.1:7101
 //! ```
 

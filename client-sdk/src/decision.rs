@@ -341,7 +341,7 @@ impl OwnReading {
         let Some(schema) = &self.schema else { return };
         *options = schema.declare_columns(options.clone()).keeping_months(self.months.clone());
         if self.is_decided {
-            (*options, *own) = (schema.declare_zones(options.clone()), schema.file.own());
+            (*options, *own) = (schema.declare_formats(options.clone()), schema.file.own());
         }
     }
 }

@@ -17,7 +17,10 @@ pub use quorate_models::internal::{
 };
 pub use quorate_models::internal::{AdaptEvent, AdaptInput, ChosenModel, MonthlyModels, adapt};
 pub use quorate_models::internal::{
-    BankModel, BankScores, InventedTable, invent_tables, replace_private_file, write_beside,
+    BankModel, BankScores, InventedTable, create_file, invent_tables, write_beside,
+};
+pub use quorate_models::internal::{
+    Expectations, ScoredTable, ScoringInput, count_alerts, rank_columns, read_all_rows,
 };
 pub use quorate_models::internal::{Gain, GainFigures, PairedScores, Trial, TrialBank, Verdict};
 pub use quorate_models::internal::{
@@ -32,9 +35,6 @@ pub use quorate_models::internal::{JoinedModel, JoinedScore, hide_people};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{
     MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults, find_label_fault,
-};
-pub use quorate_models::internal::{
-    ScoredTable, ScoringInput, count_alerts, rank_columns, read_all_rows,
 };
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
@@ -60,3 +60,4 @@ pub use crate::party::vertical::parts::{
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
 pub use crate::retiring::{list_job_ids, list_kept_models, retire_authority};
 pub use crate::table_memory::count_trainings;
+pub use crate::trainer::expect_header;

@@ -573,7 +573,11 @@ impl CsvTrainer {
 }
 
 /// Returns `options` that read the rows below [the header](TableOrigin::find_header).
-pub(crate) fn expect_header(
+///
+/// # Errors
+/// When the table has no header.
+#[doc(hidden)]
+pub fn expect_header(
     origin: &TableOrigin,
     options: &ReadOptions,
     reading: Reading,

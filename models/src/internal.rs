@@ -36,8 +36,9 @@ pub use crate::payments::training::{
 pub use crate::remark::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
 };
-pub use crate::replacing::{replace_private_file, write_beside};
+pub use crate::replacing::{create_file, write_beside};
 pub use crate::rows::blocks::RowBlocks;
+pub use crate::rows::expected::Expectations;
 pub use crate::rows::fit::{FittedBlocks, check_sharded};
 pub use crate::rows::scaling_check::find_scaling_fault;
 pub use crate::rows::table_read::read_all_rows;

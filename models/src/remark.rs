@@ -34,6 +34,8 @@ pub enum RemarkKind {
     UnexportedSpelling,
     /// Different texts count as one level or class.
     MergedLevels,
+    /// A column of numbers holds codes, or may hold some.
+    Codes,
     /// A word such as `none` counts as a missing value.
     WordForNothing,
     /// Some timestamps cannot be read.

@@ -1,11 +1,13 @@
-//! Implements the writing of a file that others may read at the same time.
+//! Implements the one way to write a file: closed to other users, and replaced as a whole.
 
 use std::io::Write as _;
-use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use quorate_protocols::json::Hex32;
+
+const OWNER_ONLY: u32 = 0o600;
 
 /// Writes the result of a job without replacing `file`, and returns where it is: in `file` if there
 /// is no such file yet, and otherwise beside it, with the beginning of the job's id in its name.
@@ -28,24 +30,20 @@ pub fn write_beside(file: &Path, job: Hex32, content: &[u8]) -> io::Result<PathB
     Ok(place)
 }
 
-/// Writes a file so that others see either the old content or the new one.
+/// Returns an empty file to write into, for content that is too large for [`replace_file`]. Only its owner can read a new one.
+///
+/// # Errors
+/// When the file cannot be written.
+pub fn create_file(file: &Path) -> io::Result<fs::File> {
+    fs::File::options().write(true).create(true).truncate(true).mode(OWNER_ONLY).open(file)
+}
+
+/// Writes a file so that readers see either the old content or the new one. Only its owner can read a new file, and a replaced one
+/// keeps its mode.
 ///
 /// # Errors
 /// When the file cannot be written.
 pub fn replace_file(file: &Path, content: &[u8]) -> io::Result<()> {
-    replace(file, content, None)
-}
-
-/// As [`replace_file`], but only the file's owner can read it.
-///
-/// # Errors
-/// When the file cannot be written.
-pub fn replace_private_file(file: &Path, content: &[u8]) -> io::Result<()> {
-    replace(file, content, Some(fs::Permissions::from_mode(0o600)))
-}
-
-/// Without `permissions`, the file keeps its own.
-fn replace(file: &Path, content: &[u8], permissions: Option<fs::Permissions>) -> io::Result<()> {
     // Of a link the file behind it is replaced.
     let file = &fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
     let before = fs::metadata(file).ok();
@@ -58,11 +56,9 @@ fn replace(file: &Path, content: &[u8], permissions: Option<fs::Permissions>) ->
     name.push(format!(".{}.part", hex::encode(random)));
     let new = file.with_file_name(name);
     let mut options = fs::File::options();
-    options.write(true).create_new(true);
-    // Another user who opened the new file before its permissions change could still read it.
-    options.mode(permissions.as_ref().map_or(0o666, fs::Permissions::mode));
+    options.write(true).create_new(true).mode(OWNER_ONLY);
     let written = options.open(&new).and_then(|mut to| {
-        if let Some(before) = before.as_ref().filter(|_| permissions.is_none()) {
+        if let Some(before) = &before {
             to.set_permissions(before.permissions())?;
         }
         to.write_all(content)?;
@@ -74,10 +70,7 @@ fn replace(file: &Path, content: &[u8], permissions: Option<fs::Permissions>) ->
     }
     match (replaced, before) {
         // A folder may take no new file, and a file that is mounted by itself cannot be replaced.
-        (Err(error), Some(_)) if is_about_folder(&error) => {
-            permissions.map_or(Ok(()), |permissions| fs::set_permissions(file, permissions))?;
-            fs::write(file, content)
-        }
+        (Err(error), Some(_)) if is_about_folder(&error) => fs::write(file, content),
         (replaced, _) => replaced,
     }
 }

@@ -34,7 +34,7 @@ pub use crate::workload::boost::rules::{
     RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules, choose_sealed_edition,
 };
 pub use crate::workload::written_column::{
-    Clock, ColumnTraits, DescribedColumn, are_ends, centre_range, find_ends, power_above,
+    Clock, ColumnTraits, DescribedColumn, Sign, are_ends, centre_range, find_ends, power_above,
     round_range,
 };
 

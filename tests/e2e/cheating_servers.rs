@@ -8,6 +8,7 @@ use anyhow::{Result, ensure};
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_client::api::JobSpec;
+use quorate_client::launcher::job::AggregatorClient;
 use quorate_client::launcher::value_noise::SealedCourse;
 use quorate_client::learn::data::Dataset;
 use quorate_client::party::Party;
@@ -117,9 +118,9 @@ impl World {
             tables.insert(bank.to_owned(), rows);
         }
         let (services, mut courses) = (&self.services, Vec::new());
+        let aggregator = AggregatorClient::at(&services.aggregator.url())?;
         for (job, model) in models {
-            courses
-                .push((SealedCourse::fetch(&services.aggregator.url(), job.into()).await?, model));
+            courses.push((SealedCourse::fetch(&aggregator, job.into()).await?, model));
         }
         for service in services.authorities.iter().chain([&services.aggregator]) {
             service.stop().await?;

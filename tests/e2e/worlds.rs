@@ -180,7 +180,9 @@ fn cell(kind: &ColumnKind, odd: &str, rng: &mut ChaCha20Rng) -> String {
         ColumnKind::Category { levels } if levels.iter().all(|level| level.contains("..")) => {
             cell(&ColumnKind::Numeric { offset: 0.0, scale_log2: 9 }, odd, rng)
         }
-        ColumnKind::Category { levels } => one_of(levels, rng).unwrap_or_default(),
+        ColumnKind::Category { levels } | ColumnKind::Codes { levels } => {
+            one_of(levels, rng).unwrap_or_default()
+        }
         ColumnKind::Numeric { offset, scale_log2 }
         | ColumnKind::Measure { offset, scale_log2, .. } => {
             let share = f64::from(rng.next_u32() % 1000) / 1000.0;

@@ -26,6 +26,7 @@ enum TfheCommand {
 }
 
 fn main() -> anyhow::Result<()> {
+    rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
     match Arguments::parse().command {
         TfheCommand::Role(role) => role.run(),
         TfheCommand::Bench(args) => bench::run(&args),

@@ -51,9 +51,10 @@ impl DemoHarness {
         } else {
             Fleet::start_usual(&self.program, folder).await?
         };
-        let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
+        let aggregator = AggregatorClient::from(fleet.reach_aggregator()?);
         let followed = aggregator.follow(aggregator.create(spec).await?).await?;
-        Ok((fleet, followed))
+        let observer = fleet.observe(&fleet.aggregator)?;
+        Ok((fleet, followed.observing(observer)))
     }
 
     /// Removes the stores unless the user keeps them, and then checks the results with `judge`.

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
+use quorate_client::result_file::replace_file;
 use quorate_protocols::internal::LogAudit;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::address;
@@ -50,7 +51,7 @@ pub(super) async fn run(args: DossierArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
     let dossier = Dossier::read(&client, &args.jobs, &args.said).await?;
     if let Some(out) = &args.out {
-        std::fs::write(out, dossier.to_html())
+        replace_file(out, dossier.to_html().as_bytes())
             .with_context(|| format!("cannot write {}", out.display()))?;
     }
     if args.json {

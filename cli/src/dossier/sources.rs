@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use quorate_client::api::{Evaluation, Hex32, JobStatus};
+use quorate_client::api::{Evaluation, Hex32, JobOutcome, JobStatus};
 use quorate_client::learn::continued::continues_from;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_protocols::job::Manifest;
 use quorate_runtime::service::Service;
 
 use crate::job::find;
-use crate::job::opened::{MOST_EARLIER, OpenedJob};
+use crate::job::opened::{MOST_EARLIER, OpenedJob, find_shortfall};
 
 /// A job whose signatures were checked, and its model, computed anew from the opened sums.
 pub(super) struct CheckedJob {
@@ -74,7 +74,7 @@ impl Sources {
     /// Reads the jobs that were named, and the earlier trainings that the training continued from.
     ///
     /// # Errors
-    /// When a signature is wrong, or the jobs are not of one model.
+    /// When a signature is wrong, or the jobs are unfinished or not of one model.
     pub(super) async fn read(client: &Service, names: &[String]) -> anyhow::Result<Self> {
         let (mut trainings, mut checks) = (Vec::new(), Vec::new());
         for name in names {
@@ -87,6 +87,17 @@ impl Sources {
              and audits",
         )?;
         let training = trainings.swap_remove(last);
+        // An earlier training may have ended early, because a later one continues from its last round.
+        for CheckedJob { status, .. } in checks.iter().chain([&training]) {
+            if status.outcome != Some(JobOutcome::Done)
+                && let Some(why) = find_shortfall(client, status).await
+            {
+                bail!(
+                    "job {:.12}: {why}, and a dossier describes only finished jobs",
+                    status.job.to_string()
+                );
+            }
+        }
         let mut sources = Self {
             training,
             earlier: Vec::new(),

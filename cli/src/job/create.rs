@@ -11,9 +11,11 @@ use quorate_client::api::{
     ListedAuthority, ServiceFeatures,
 };
 use quorate_client::internal::{
-    Job, JobDraft, LAST_VERTICAL_EDITION, Remark, Services, to_request, warn_of_merged_levels,
+    Expectations, Job, JobDraft, LAST_VERTICAL_EDITION, Remark, Services, to_request,
+    warn_of_merged_levels,
 };
 use quorate_client::learn::evaluate::wanted::GroupingRule;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
@@ -29,6 +31,7 @@ use quorate_service::commands::client::service;
 use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
 use quorate_service::warning;
+use serde::Serialize;
 
 use super::from_schema::{self, JobFlags};
 use super::monthly::MonthlyFlags;
@@ -272,7 +275,7 @@ async fn create_job(
     if !trains {
         args.settings.warn_of_training_flags(args.from.is_some());
     }
-    let earlier = args.from.as_deref().map(ModelFile::read).transpose()?;
+    let earlier = args.from.as_deref().map(ModelDocument::read).transpose()?;
     let mut draft = match (&args.file, &args.train, &earlier) {
         (Some(file), ..) => {
             let text = read_text(file)
@@ -292,7 +295,9 @@ async fn create_job(
                      scratch with the job file"
                 );
             }
-            from_schema::next(model, &args.settings)?.into()
+            let mut draft = JobDraft::from(from_schema::next(model, &args.settings)?);
+            draft.expected = Some(model.list_expected());
+            draft
         }
         (None, None, None) => JobDraft::from(match (&args.stats, args.evaluate.as_slice()) {
             (Some(schema), _) => from_schema::statistics(schema, &args.by, &args.settings)?,
@@ -338,8 +343,9 @@ async fn create_job(
         draft.vertical_edition = Some(LAST_VERTICAL_EDITION);
     }
     args.keys.apply(&mut draft);
+    let earlier = earlier.as_deref();
     let epsilon = args.forest.find_default_epsilon(&args.settings);
-    args.settings.set_privacy(&mut draft, earlier.as_ref(), epsilon)?;
+    args.settings.set_privacy(&mut draft, earlier, epsilon)?;
     args.settings.training.set_keys(&mut draft)?;
     // Without an answer the creation fails, because a guess could turn sealed trees into exact
     // ones.
@@ -357,7 +363,7 @@ async fn create_job(
     // `quorate train` shows only warnings, and its user must know that the trees are not private.
     let remark =
         if args.settings.training.epsilon.is_some() { Remark::warning } else { Remark::note };
-    let created = post(client, job, earlier.as_ref(), is_current, tell).await?;
+    let created = post(client, job, earlier, is_current, tell).await?;
     exact_note.into_iter().for_each(|note| tell(remark(note)));
     Ok(created)
 }
@@ -402,6 +408,15 @@ pub(crate) async fn submit(
     Ok(created.job)
 }
 
+/// The body of `POST /v1/jobs`.
+#[derive(Serialize)]
+struct JobRequest<'a, Keys> {
+    #[serde(flatten)]
+    keys: Keys,
+    #[serde(skip_serializing_if = "Expectations::is_empty")]
+    expected: &'a Expectations,
+}
+
 async fn post(
     client: &Service,
     job: Job,
@@ -411,8 +426,9 @@ async fn post(
 ) -> anyhow::Result<JobCreated> {
     // Before the schema leaves this machine.
     job.check_values()?;
-    warn_of_merged_levels(job.workload().named_values()).into_iter().for_each(&mut *tell);
-    let body = serde_json::to_vec(&to_request(job.clone()))?;
+    warn_of_merged_levels(job.workload()).into_iter().for_each(&mut *tell);
+    let request = JobRequest { keys: to_request(job.clone()), expected: &job.expected };
+    let body = serde_json::to_vec(&request)?;
     let names_alignment = job.vertical_edition > 1;
     preflight(client, job, limits_labels, tell).await?;
     let path = earlier.map_or_else(

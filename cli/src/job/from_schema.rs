@@ -17,6 +17,7 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
+use quorate_protocols::job::MAX_TITLE_BYTES;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Fairness, Robust, Schema, Workload};
 use quorate_service::commands::serve::parse_name;
@@ -117,8 +118,7 @@ impl JobFlags {
     }
 
     pub(super) fn title(&self, target: &str) -> String {
-        let title = self.title.clone().unwrap_or_else(|| format!("predict {target}"));
-        title.chars().filter(|c| !c.is_control()).take(60).collect()
+        self.title.clone().unwrap_or_else(|| fit_title(&format!("predict {target}")))
     }
 
     /// The model of a training. If none is named, a note says which one it is and why.
@@ -205,7 +205,8 @@ impl JobFlags {
     fn check_of(&self, title: &str, workload: Workload) -> anyhow::Result<JobSpec> {
         let parties = self.wish()?.parties;
         let workload = self.limit_rows(workload, parties, &mut print_remark)?;
-        let job = JobSpec::of_workload(self.title.as_deref().unwrap_or(title), parties, workload);
+        let title = self.title.clone().unwrap_or_else(|| fit_title(title));
+        let job = JobSpec::of_workload(&title, parties, workload);
         Ok(JobSpec { quorum: self.quorum.unwrap_or(parties), ..job })
     }
 
@@ -224,9 +225,23 @@ impl JobFlags {
     }
 }
 
+/// Returns a title that the program has made up, within a manifest's limits. An ellipsis marks a cut.
+pub(super) fn fit_title(title: &str) -> String {
+    let title = title.replace(char::is_control, " ");
+    if title.len() <= MAX_TITLE_BYTES {
+        return title;
+    }
+    format!("{}…", &title[..title.floor_char_boundary(MAX_TITLE_BYTES - '…'.len_utf8())])
+}
+
+/// Returns whether a real table can reach this limit of each party's rows.
+pub(crate) fn is_reachable(rows: u64, parties: u32) -> bool {
+    rows.saturating_mul(parties.into()) < ALL_ROWS / 2
+}
+
 /// Prints the limit of each party's rows, if a real table can reach it.
 pub(super) fn note_row_limit(rows: u64, parties: u32, tell: &mut RemarkSink<'_>) {
-    if rows.saturating_mul(parties.into()) < ALL_ROWS / 2 {
+    if is_reachable(rows, parties) {
         tell(Remark::note(format!(
             "tables of up to {rows} rows count in full, and larger ones only in part (--max-rows)"
         )));
@@ -256,7 +271,8 @@ pub(super) fn training(
     let TrainingFlags { rounds, max_rows, .. } = settings.training;
     let chosen: Vec<_> =
         [rounds.map(|_| "trees"), max_rows.map(|_| "max_rows")].into_iter().flatten().collect();
-    let draft = JobDraft::from(settings.job(&title, request.parties, workload));
+    let mut draft = JobDraft::from(settings.job(&title, request.parties, workload));
+    draft.expected = Some(document.list_expected());
     Ok(draft.with_current_defaults(&chosen))
 }
 
@@ -393,4 +409,16 @@ pub(super) fn audit(
     let models = files.iter().map(|file| ModelFile::read(file)).collect::<Result<Vec<_>, _>>()?;
     let title = models.last().map_or("", |model| model.title.as_str());
     settings.check_of(&format!("audit {title}"), wanted_in_full(&models, member)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_title_is_whole_or_shows_its_cut() {
+        let whole = "é".repeat(MAX_TITLE_BYTES / 2);
+        assert_eq!(fit_title(&whole), whole);
+        assert_eq!(fit_title(&format!("{whole}s")), format!("{}…", "é".repeat(98)));
+    }
 }

@@ -258,7 +258,7 @@ pub(super) async fn companions(client: &Service, job: &JobStatus) -> JobCompanio
 }
 
 /// Returns why a job has no final result of the rows that its parties gave.
-pub(super) async fn find_shortfall(client: &Service, job: &JobStatus) -> Option<String> {
+pub(crate) async fn find_shortfall(client: &Service, job: &JobStatus) -> Option<String> {
     match &job.outcome {
         None if job.opened < job.rounds => return Some("the job is still running".to_owned()),
         None | Some(JobOutcome::Done) => {}

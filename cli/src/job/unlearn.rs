@@ -158,7 +158,7 @@ fn plan_retraining(
     consent: Option<bool>,
 ) -> anyhow::Result<JobSpec> {
     let (party, parties) = (&args.party, manifest.max_parties.saturating_sub(1));
-    let title: String = format!("{} without {party}", status.title).chars().take(100).collect();
+    let title = super::from_schema::fit_title(&format!("{} without {party}", status.title));
     let (why, ways) = (explain_consent(party, consent), list_exact_ways(status, args));
     let is_allowed = consent == Some(true) || !manifest.needs_companions();
     let job = match (args.retrain, NoisyRetraining::new(manifest.workload.whole())) {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use quorate_client::internal::{AdaptEvent, AdaptInput, adapt, replace_private_file};
+use quorate_client::internal::{AdaptEvent, AdaptInput, adapt};
 use quorate_client::learn::data::Hints;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
@@ -28,7 +28,7 @@ pub(crate) struct AdaptArgs {
     /// newest part of ROWS.
     #[arg(long, value_name = "TABLE")]
     validation: Option<PathBuf>,
-    /// Output file for the adapted model. Only you can read a new one. Protect it like your table.
+    /// Output file for the adapted model. Protect it like your table.
     #[arg(long, value_name = "FILE.json", default_value = "adapted.json", output_file())]
     out: PathBuf,
     /// Schema file whose keys `rename`, `values` and `units` map the tables to the joint model's columns. Its `customer`,
@@ -66,9 +66,7 @@ pub(super) fn run(args: &AdaptArgs) -> anyhow::Result<()> {
             AdaptEvent::Step(text) => tell_plain(text),
         })?;
     let out = args.out.display();
-    // A scoring service may rely on the permissions of an existing file.
-    let write = if args.out.exists() { replace_file } else { replace_private_file };
-    write(&args.out, &serde_json::to_vec(&model.document(None)?)?)
+    replace_file(&args.out, &serde_json::to_vec(&model.document(None)?)?)
         .with_context(|| format!("cannot write {out}"))?;
     if args.json {
         let mut keys = json!(report);

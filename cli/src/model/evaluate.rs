@@ -9,7 +9,9 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::Hex32;
-use quorate_client::internal::{find_export_faults, find_label_fault, rank_columns, read_all_rows};
+use quorate_client::internal::{
+    InputCheck, find_export_faults, find_label_fault, rank_columns, read_all_rows,
+};
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::data::UnusableValues;
 use quorate_client::learn::evaluate::versus::compared;
@@ -83,6 +85,7 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let schema = workload.schema().context("the model scores no tables")?;
 
     let own = args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
+    let own = model.complete_schema(own);
     let (origin, used) =
         (args.rows.as_path().into(), schema.column_names().map(String::as_str).collect());
     let (table, doubts) =
@@ -90,25 +93,33 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let most = workload.max_table_rows().max(table.rows() as u64);
     // Past the limit of the counts, a sample is measured, and a note says so.
     let workload = with_max_rows(&workload, 1, most).unwrap_or_else(|_| workload.clone());
-    let Fitted { rows, mut losses, notes } = Fitted::new(&table, &workload, "").context(
+    let Fitted { rows, losses, notes } = Fitted::new(&table, &workload, "").context(
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     let lost: Vec<String> = losses.iter().map(ToString::to_string).collect();
     [table.notes(), &doubts, &notes, &lost].concat().iter().for_each(|n| warning!("{n}"));
+    let mut check = InputCheck::of_losses(losses);
+    check.compare(&table, &model.schema()?.columns, &model.list_expected(), &own);
     let (column, missing) = (schema.target.clone(), rows.rows - rows.count());
-    losses.push(UnusableValues { column, rows: rows.rows, missing, ..UnusableValues::default() });
+    check.losses.push(UnusableValues {
+        column,
+        rows: rows.rows,
+        missing,
+        ..UnusableValues::default()
+    });
     // Without a limit of their own, --check leaves empty labels to a person.
     let judges_labels = args.check && args.against.is_none() && !args.limits.names(&schema.target);
-    let target = (!judges_labels).then_some(&*schema.target);
-    let mut complete = model.list_complete_columns()?;
-    complete.extend(target);
+    if !judges_labels {
+        check.broken_cells.insert(schema.target.clone(), missing);
+    }
     let file = args.rows.display();
     let remedy = "correct the export, or map its labels with --schema";
     ensure!(rows.count() > 0, "{file} has no row with a label of the model; {remedy}");
     if let Some(fault) = find_label_fault(&table, schema) {
         bail!("{file} {fault}; {remedy}");
     }
-    args.limits.check((schema, &complete), &losses)?;
+    args.limits.check_names(|| schema.column_names())?;
+    args.limits.enforce("", &check)?;
     let mut faults = Vec::new();
     if args.check && args.against.is_none() {
         faults = [find_export_faults(&table, schema), own.doubt_signs(&table)].concat();

@@ -7,11 +7,10 @@ use anyhow::{Context as _, ensure};
 use clap::Args;
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
-use quorate_client::learn::model_file::ModelFile;
+use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
 use quorate_protocols::text::quote;
-use quorate_service::say;
-use quorate_service::warning;
+use quorate_service::{note, say, warning};
 use serde_json::json;
 
 use crate::output_file::{OutputArg as _, check_ending};
@@ -44,7 +43,7 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
         ExportFormat::Sql => &["sql"],
     };
     args.out.iter().try_for_each(|out| check_ending(out, endings))?;
-    let model = ModelFile::read(&args.model)?;
+    let model = ModelDocument::read(&args.model)?;
     let covers = match args.format {
         ExportFormat::Xgboost if !args.no_covers => OwnCovers::read_beside(&args.model, &model)?,
         _ => None,
@@ -56,6 +55,12 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<()> {
     let exported = exported.with_context(|| format!("cannot export {}", args.model.display()))?;
     if covers.is_some() {
         warning!("{}; to share the file, export it with --no-covers", OwnCovers::EXPORT_NOTE);
+    }
+    if covers.is_none() && args.format == ExportFormat::Xgboost && model.workload.is_sealed() {
+        note!(
+            "XGBoost computes the scores of this file, but no contributions: {}",
+            OwnCovers::NO_REASONS
+        );
     }
     if model.is_adapted() {
         warning!("an adapted model describes your own rows, so this export is not for sharing");

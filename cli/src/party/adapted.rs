@@ -3,10 +3,11 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use quorate_client::internal::{BankModel, Trial, read_table, replace_private_file};
+use quorate_client::internal::{BankModel, Trial, read_table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::PartyEvent;
 use quorate_client::ports::compute;
+use quorate_client::result_file::replace_file;
 use serde_json::json;
 
 use super::{Participation, lines};
@@ -73,7 +74,7 @@ async fn adapt(joint: ModelDocument, place: &Path, args: &Participation) -> anyh
         let table = read_table(&source, joint.schema()?.column_names().map(String::as_str));
         let table = table.context("the table cannot be read again")?;
         let BankModel { model, unchanged_because, scores } = BankModel::new(&joint, table)?;
-        replace_private_file(&place, &serde_json::to_vec(&model.document(None)?)?)?;
+        replace_file(&place, &serde_json::to_vec(&model.document(None)?)?)?;
         Ok(Ending {
             unchanged_because,
             gains: scores.map(|scores| Gains::judge_adapted(vec![scores])),

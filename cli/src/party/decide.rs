@@ -44,7 +44,7 @@ pub(super) struct DecideArgs {
     /// Without it, all rows share one. Once a job has paid by this column, it cannot change.
     #[arg(long, value_name = "COLUMN", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     date: Option<String>,
-    /// Order of ambiguous dates such as 01/02/2026 in that column: day-first or month-first.
+    /// Order of ambiguous dates such as 01/02/2026 in that column: day-first or month-first. The default is the schema's `dates`.
     #[arg(long, value_name = "ORDER")]
     dates: Option<DateOrder>,
     /// Number of months that a job counts and charges, up to the month that names its data set. The
@@ -96,6 +96,7 @@ impl DecideArgs {
     fn choose_months(
         &self,
         before: Option<&MonthlyBudgets>,
+        declared: Option<DateOrder>,
     ) -> anyhow::Result<Option<MonthlyBudgets>> {
         if !self.changes_months() {
             return Ok(before.cloned());
@@ -103,7 +104,7 @@ impl DecideArgs {
         let column = self.date.as_ref().or(before.map(|own| &own.column));
         Ok(Some(MonthlyBudgets {
             column: column.context("--window and --dates need a column; add --date")?.clone(),
-            order: self.dates.or(before.and_then(|own| own.order)),
+            order: self.dates.or(before.map_or(declared, |own| own.order)),
             window: self.window.or(before.map(|own| own.window)).unwrap_or(1),
             since: before.map_or_else(|| name_month(now_ms()), |own| own.since.clone()),
         }))
@@ -120,7 +121,8 @@ impl DecideArgs {
             (None, None) => bail!("the schema is missing; add --schema with this party's file"),
         };
         let level = self.choose_level(before.map(|own| own.level))?;
-        let months = self.choose_months(before.and_then(|own| own.months.as_ref()))?;
+        let declared = SchemaDocument::parse(&schema, "the schema")?.formats.dates;
+        let months = self.choose_months(before.and_then(|own| own.months.as_ref()), declared)?;
         if let (Level::Sealed { trainings }, Some(MonthlyBudgets { window, .. })) = (level, &months)
         {
             ensure!(

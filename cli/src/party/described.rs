@@ -116,7 +116,9 @@ fn describe(name: &str, kind: &ColumnKind, whole: bool) -> Described {
             };
             (values + missing, is_narrow(*offset, *scale_log2))
         }
-        ColumnKind::Category { levels } | ColumnKind::Month { levels } => {
+        ColumnKind::Category { levels }
+        | ColumnKind::Codes { levels }
+        | ColumnKind::Month { levels } => {
             let (levels, is_unusual) = list(levels, whole);
             (format!("{levels}; all others together"), is_unusual)
         }

@@ -383,7 +383,7 @@ impl Participation {
     /// The party's file, and how it is to be read.
     fn source(&self) -> anyhow::Result<DataSource> {
         let document = self.rules()?.own_schema().cloned().unwrap_or_default();
-        let options = document.declare_zones(self.table.options());
+        let options = document.declare_formats(self.table.options());
         let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
         (source.options, source.own, source.weight) = (options, document.file.own(), self.weight);
         source.options.vector.clone_from(&self.columns);

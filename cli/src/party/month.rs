@@ -13,7 +13,8 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
     AdaptEvent, ChosenModel, Decision, MonthFinding, MonthRecord, MonthlyExport, MonthlyModels,
-    Severity, TableFinding, WorseModel, check_month, check_month_table, inspect_table, read_table,
+    Severity, TableFault, TableFinding, WorseModel, check_month, check_month_table, inspect_table,
+    read_table,
 };
 use quorate_client::learn::LearnError;
 use quorate_client::learn::model_document::ModelDocument;
@@ -209,13 +210,19 @@ async fn run_month(
             "the job {last:?} has replaced {title:?}; give that as --title. A changed export needs a job with a new title"
         );
     }
-    if let Some(fault) = party.find_table_fault().await? {
+    let mut fault = party.find_table_fault().await?;
+    // The month's own findings describe such a column better, so they come first.
+    let last_fault = fault.take_if(|own| own.cause == TableFault::OTHER_NUMBERS);
+    if let Some(fault) = fault {
         findings.insert(0, MonthFinding::new(Severity::Wrong, fault.cause, fault.text));
     }
     if args.check && folder::is_embedded(&party.store) {
         check_budgets(&party).await?;
     }
     judge(args, &findings, args.accept || is_known)?;
+    if let Some(fault) = last_fault {
+        bail!("{}", fault.text);
+    }
     if args.check {
         return Ok(());
     }

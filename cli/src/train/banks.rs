@@ -6,15 +6,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
+use clap::{Args as _, FromArgMatches as _};
 use quorate_client::internal::{
-    JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, find_table_fault,
-    identify, join_schema_files,
+    JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, TableFault,
+    find_table_fault, identify, join_schema_files,
 };
 use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
-use quorate_client::table::{Table, TableOrigin};
+use quorate_client::table::args::TableArgs;
+use quorate_client::table::{Formats, ReadOptions, Table, TableOrigin};
 use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;
 
@@ -50,6 +52,36 @@ pub(super) struct Bank {
     pub(super) reading: Vec<OsString>,
     /// Its own schema file, if its party needs one.
     pub(super) schema: Option<PathBuf>,
+}
+
+impl Bank {
+    /// Returns the options with which its party reads its table.
+    pub(super) fn read_options(&self) -> anyhow::Result<ReadOptions> {
+        let flags = TableArgs::augment_args(clap::Command::new("")).no_binary_name(true);
+        Ok(TableArgs::from_arg_matches(&flags.try_get_matches_from(&self.reading)?)?.options())
+    }
+
+    /// Gives its party the `formats` for which the user has passed no flag.
+    pub(super) fn declare(&mut self, formats: Formats) -> anyhow::Result<()> {
+        let given = Formats::of(&self.read_options()?).list();
+        let is_new = |(flag, _): &(&str, String)| given.iter().all(|(other, _)| other != flag);
+        let added = formats.list().into_iter().filter(is_new);
+        self.reading.extend(added.map(|(flag, format)| join_flag(flag, format)));
+        Ok(())
+    }
+
+    /// Gives its party the formats of a `schema` that the user has written, and else those that the table shows. Returns the
+    /// table, unless it cannot be read, which its party reports.
+    pub(super) fn find_formats(
+        &mut self,
+        schema: &SchemaDocument,
+    ) -> anyhow::Result<Option<Table>> {
+        self.declare(schema.formats)?;
+        let table =
+            Table::read_with(&self.data, &schema.declare_columns(self.read_options()?)).ok();
+        self.declare(table.as_ref().map(|table| table.find_formats(&[])).unwrap_or_default())?;
+        Ok(table)
+    }
 }
 
 /// Returns a bank for each table.
@@ -110,12 +142,19 @@ pub(super) async fn prepare(
         }
         files => write_joined(schema::join(files)?, false, workspace)?,
     };
+    for (bank, file) in banks.iter_mut().zip(bank_schemas.iter().cycle()) {
+        let own = SchemaDocument::read(file)?;
+        if args.schema.is_empty() {
+            bank.declare(own.formats)?;
+        } else if let Some(table) = bank.find_formats(&own)? {
+            own.check_customers(&table)?;
+        }
+    }
     if args.schema.is_empty() {
-        reject_reversed_labels(args, &banks, &bank_schemas).await?;
+        reject_table_faults(&banks, &bank_schemas).await?;
     }
     if let [whole] = banks.as_slice() {
-        let customer = find_customer(&bank_schemas[0])?;
-        banks = split_table(args, whole, customer.as_deref(), workspace).await?;
+        banks = split_table(whole, &SchemaDocument::read(&bank_schemas[0])?, workspace).await?;
     }
     if !args.schema.is_empty() || args.columns.customer.is_some() {
         for (bank, file) in banks.iter_mut().zip(bank_schemas.iter().cycle()) {
@@ -123,11 +162,6 @@ pub(super) async fn prepare(
         }
     }
     Ok((banks, schema))
-}
-
-/// Returns the table's name for the customer column of a schema file.
-fn find_customer(file: &Path) -> anyhow::Result<Option<String>> {
-    Ok(SchemaDocument::read(file)?.to_json()["customer"].as_str().map(str::to_owned))
 }
 
 /// Names the banks after their files, or numbers them if that gives no distinct, valid names.
@@ -232,19 +266,20 @@ const fn suggests_line(warning: &Remark) -> bool {
     matches!(warning.kind, LoneValues | OtherSpellings | OtherUnit | OtherZone)
 }
 
-/// Fails if nearly all labels are positive in some tables, but not in all.
-async fn reject_reversed_labels(
-    args: &TrainArgs,
-    banks: &[Bank],
-    schemas: &[PathBuf],
-) -> anyhow::Result<()> {
+/// Fails if a table lacks a format, or if nearly all labels are positive in some tables, but not in all.
+async fn reject_table_faults(banks: &[Bank], schemas: &[PathBuf]) -> anyhow::Result<()> {
     let mut faults = Vec::new();
     for (bank, schema) in banks.iter().zip(schemas) {
         let mut source = DataSource::from(TableOrigin::File(bank.data.clone()));
-        source.options = args.table.parsed.options();
+        source.options = bank.read_options()?;
         let mut rules = OwnerRules::default();
         rules.schema = Some(Arc::new(SchemaDocument::read(schema)?));
-        faults.extend(find_table_fault(source, &rules).await?.map(|fault| (bank, fault.text)));
+        match find_table_fault(source, &rules).await? {
+            Some(fault) if fault.cause == TableFault::FORMATS => {
+                return Err(name_table(bank, &fault.text));
+            }
+            fault => faults.extend(fault.map(|fault| (bank, fault.text))),
+        }
     }
     match faults.first() {
         Some((bank, why)) if faults.len() < banks.len() => {
@@ -254,29 +289,35 @@ async fn reject_reversed_labels(
     }
 }
 
-/// Deals the rows of the only table out to simulated banks. A `customer` stays with one bank.
+/// Deals the rows of the only table out to simulated banks. A customer stays with one bank.
 async fn split_table(
-    args: &TrainArgs,
     whole: &Bank,
-    customer: Option<&str>,
+    schema: &SchemaDocument,
     workspace: &Workspace,
 ) -> anyhow::Result<Vec<Bank>> {
     print_remark(Remark::note(format!(
         "{} is the only table, so its rows are split among {PARTS} simulated banks",
         whole.label
     )));
-    let (file, options) = (whole.data.clone(), args.table.parsed.options());
+    let (file, options) = (whole.data.clone(), whole.read_options()?);
     let table = compute(move || Table::read_with(&file, &options)).await??;
     let all: Vec<usize> = (0..table.rows()).collect();
     let mut shares =
         share_out(&table, &all, PARTS, &PartySplit::Even).with_context(|| whole.label.clone())?;
-    if let Some(column) = customer.map(|name| table.position(name)).transpose()? {
+    let customer =
+        schema.to_json()["customer"].as_str().map(|name| table.position(name)).transpose()?;
+    if let Some(column) = customer {
+        let unnamed = Vec::from_iter(schema.placeholders.iter().map(|text| identify(text)));
         let mut parts = HashMap::new();
         shares.iter_mut().for_each(Vec::clear);
         for row in all {
+            let key = identify(table.text(row, column));
             let next = parts.len() % PARTS;
-            shares[*parts.entry(identify(table.text(row, column)).to_string()).or_insert(next)]
-                .push(row);
+            let part = match key.is_empty() || unnamed.contains(&key) {
+                true => row % PARTS,
+                false => *parts.entry(key.to_string()).or_insert(next),
+            };
+            shares[part].push(row);
         }
     }
     let mut banks = Vec::new();
@@ -286,7 +327,7 @@ async fn split_table(
             Bank { title: name.clone(), name, label, ..whole.clone() },
             &table,
             &share,
-            &[],
+            schema,
             workspace,
         )?);
     }
@@ -294,20 +335,23 @@ async fn split_table(
 }
 
 /// Returns the `bank` with a copy of some `rows` of its `table` in place of its file. The
-/// columns at the positions `verbatim` keep their texts, such as leading zeros.
+/// identifiers and categories of its `schema` keep their texts, such as leading zeros.
 pub(super) fn copy_rows(
     bank: Bank,
     table: &Table,
     rows: &[usize],
-    verbatim: &[usize],
+    schema: &SchemaDocument,
     workspace: &Workspace,
 ) -> anyhow::Result<Bank> {
+    let categories = schema.file.columns.iter().filter(|column| !column.kind.levels().is_empty());
+    let names = categories.map(|column| &column.name).chain(&schema.file.identifiers);
+    let verbatim = Vec::from_iter(names.filter_map(|name| table.position(name).ok()));
     // The copy is plain CSV, but dates stay as they were written.
     let dates = bank.reading.iter().filter(|word| word.as_encoded_bytes().starts_with(b"--dates="));
     let reading = dates.cloned().chain([join_flag("decimal", "point")]).collect();
     let data = workspace.locate_in_memory(&format!("{}.csv", bank.name))?;
     let cell = |row: usize, at: usize| match verbatim.contains(&at) {
-        true => table.text(row, at).to_owned(),
+        true => table.spell(row, at),
         false => table.plain(row, at),
     };
     let cells = |row: &usize| (0..table.header().len()).map(|at| cell(*row, at)).collect();

@@ -12,7 +12,6 @@ use quorate_client::launcher::job::{AggregatorClient, Followed};
 use quorate_protocols::rejection::Code;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::pace::Pace;
-use quorate_runtime::service::Service;
 use quorate_runtime::transport::CallError;
 use quorate_service::commands::messages::{JSON_MESSAGES, Message, MessageLevel, tell_plain};
 use serde::Deserialize;
@@ -79,10 +78,11 @@ impl LocalJob {
             true => Fleet::threshold(&workspace.program, &folder).await?,
             false => Fleet::start_usual(&workspace.program, &folder).await?,
         };
-        let url = fleet.aggregator.url()?;
-        AggregatorClient::at(&url)?.wait_until_ready().await?;
-        let id = create_training(&Service::at(&url)?, schemas, flags, tell).await;
-        let followed = AggregatorClient::at(&url)?.follow(id.map_err(shorten_rejection)?).await?;
+        let service = fleet.reach_aggregator()?;
+        let aggregator = AggregatorClient::from(service.clone());
+        aggregator.wait_until_ready().await?;
+        let id = create_training(&service, schemas, flags, tell).await;
+        let followed = aggregator.follow(id.map_err(shorten_rejection)?).await?;
         Ok(Self { fleet, followed, folder })
     }
 

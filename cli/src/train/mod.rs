@@ -9,7 +9,7 @@ mod trial;
 mod vertical;
 mod workspace;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
@@ -23,8 +23,6 @@ use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
-use quorate_protocols::workload::{ColumnKind, Schema};
-use quorate_service::commands::client::service;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 use quorate_service::commands::serve::wait_for_closed_stdin;
 use quorate_service::http::serve::signals;
@@ -35,7 +33,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::banks::{Bank, tell_remarks};
 use self::flags::ForwardedFlags;
-use self::job::{BankResult, LocalJob};
+use self::job::LocalJob;
 use self::workspace::Workspace;
 use super::dossier::{Dossier, LocalRun, StatedClaims};
 use super::job::create::TrainingSchemas;
@@ -329,14 +327,13 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
         &banks,
         results.iter().map(|result| result.warnings.iter().filter(is_news).cloned().collect()),
     );
-    let aggregator = service(&job.fleet.aggregator.url()?)?;
+    let aggregator = job.fleet.reach_aggregator()?;
     let mut dossier =
         Dossier::read(&aggregator, &[job.followed.id().to_string()], &args.stated).await?;
     drop(job);
 
     let mut model = ModelDocument::read(&results[0].model)?;
     model.provenance.zoned_times = zoned_times;
-    model.provenance.complete_categories = list_complete_categories(model.schema()?, &results);
     let covers = results.iter().map(|result| OwnCovers::read_beside(&result.model, &model));
     let covers =
         covers.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().reduce(OwnCovers::merge);
@@ -358,16 +355,6 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let written = covers.map_or(Ok(()), |covers| covers.write_beside(&args.out));
     written.with_context(|| format!("cannot write {}", OwnCovers::locate(&args.out).display()))?;
     Ok(summary)
-}
-
-/// Returns the categories in which no bank has reported a gap.
-fn list_complete_categories(schema: &Schema, results: &[BankResult]) -> Vec<String> {
-    let warnings = results.iter().flat_map(|result| &result.warnings);
-    let gaps = warnings.filter(|warning| warning.kind == RemarkKind::MissingValues);
-    let gappy = BTreeSet::from_iter(gaps.filter_map(|warning| warning.column.as_ref()));
-    let categories =
-        schema.columns.iter().filter(|column| matches!(column.kind, ColumnKind::Category { .. }));
-    categories.map(|column| &column.name).filter(|name| !gappy.contains(name)).cloned().collect()
 }
 
 fn write(file: &Path, content: &[u8]) -> anyhow::Result<()> {

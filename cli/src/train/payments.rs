@@ -9,7 +9,7 @@ use quorate_client::internal::{
 };
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::ports::compute;
-use quorate_client::schema_file::read_text;
+use quorate_client::schema_file::{SchemaDocument, read_text};
 use quorate_protocols::pv4fad::PaymentsParams;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
@@ -32,9 +32,11 @@ fn list_parties(args: &TrainArgs) -> anyhow::Result<Vec<(Bank, Option<String>)>>
         "there are {schemas} schema files for {tables} tables; give --schema once, or once for each table"
     );
     let (mut parties, mut schemas) = (Vec::new(), args.schema.iter().cycle());
-    for party in list_banks(args) {
+    for mut party in list_banks(args) {
         let schema = schemas.next().cloned();
         let text = schema.as_deref().map(read_text).transpose()?;
+        let own = schema.as_deref().map(SchemaDocument::read).transpose()?;
+        party.find_formats(&own.unwrap_or_default())?;
         parties.push((Bank { schema, ..party }, text));
     }
     let (options, (network, schema)) = (args.table.parsed.options(), &parties[0]);

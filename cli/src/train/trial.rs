@@ -1,14 +1,12 @@
 //! The second training of `quorate train`, which measures what each bank gains.
 
 use anyhow::Context as _;
-use clap::{Args as _, FromArgMatches as _};
-use quorate_client::internal::{Remark, Trial, TrialBank, read_table};
+use quorate_client::internal::{Remark, Trial, TrialBank, expect_header, read_table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
-use quorate_client::table::TableOrigin;
-use quorate_client::table::args::TableArgs;
+use quorate_client::table::{Reading, TableOrigin};
 use quorate_protocols::job::Manifest;
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
@@ -82,13 +80,14 @@ fn read_bank(
     job: &Manifest,
     permille: u16,
 ) -> anyhow::Result<(TrialBank, Vec<Remark>)> {
-    let flags = TableArgs::augment_args(clap::Command::new("")).no_binary_name(true);
-    let options =
-        TableArgs::from_arg_matches(&flags.try_get_matches_from(&bank.reading)?)?.options();
+    let options = bank.read_options()?;
     let own = bank.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
     let mut source = DataSource::from(TableOrigin::File(bank.data.clone()));
     (source.options, source.own) =
-        (own.declare_columns(own.declare_zones(options)), own.file.own());
+        (own.declare_columns(own.declare_formats(options)), own.file.own());
+    if job.privacy.noise().is_some() {
+        source.options = expect_header(&source.origin, &source.options, Reading::ByCell)?;
+    }
     let schema = job.workload.schema().context("the job takes no table")?;
     let table = read_table(&source, schema.column_names().map(String::as_str))?;
     let doubts = own.doubt_signs(&table).into_iter().map(Remark::warning).collect();

@@ -88,13 +88,21 @@ pub(super) async fn train(
         "two parties can train only boosted trees; remove --model, or add a third table"
     );
     let (mut banks, mut texts, mut tables) = (Vec::new(), Vec::new(), Vec::new());
-    let options = args.table.parsed.options();
     let prepared = prepare(args)?;
     let holder = prepared[0].2.file.adapted();
     for (mut bank, text, schema) in prepared {
+        if args.schema.is_empty() {
+            bank.declare(schema.formats)?;
+        } else {
+            bank.find_formats(&schema)?;
+        }
         bank.schema = Some(workspace.write(&format!("{}.toml", bank.name), &text)?);
-        let table =
-            read_party_table(&bank.data, (options.clone(), KeyRule::Current), &schema, true);
+        let table = read_party_table(
+            &bank.data,
+            (bank.read_options()?, KeyRule::WithoutBlanks),
+            &schema,
+            true,
+        );
         tables.push(table.map_err(|error| name_table(&bank, &format!("{error:#}")))?);
         banks.push(bank);
         texts.push(text);
@@ -112,15 +120,15 @@ pub(super) async fn train(
     let merged = IdentifierRule::of_columns(&holder.identifiers).warn_of_merged(&tables[0]);
     tell_remarks(&banks, [merged.into_iter().map(Remark::warning).collect(), Vec::new()]);
     let [seen, hidden] = hide_people(&tables[0], &holder.identifiers, target, share)?;
-    let own_names = SchemaDocument::parse(&texts[0], "")?.file.identifiers;
-    let whole = Table::read_with(&banks[0].data, &options.keeping(&own_names))?;
+    let own_schema = SchemaDocument::parse(&texts[0], "")?;
+    let options = banks[0].read_options()?.keeping(&own_schema.file.identifiers);
+    let whole = Table::read_with(&banks[0].data, &options)?;
     ensure!(
         whole.rows() == tables[0].rows(),
         "{} has unreadable lines; correct them",
         banks[0].label
     );
-    let verbatim = Vec::from_iter(own_names.iter().filter_map(|name| whole.position(name).ok()));
-    banks[0] = copy_rows(banks[0].clone(), &whole, &seen, &verbatim, workspace)?;
+    banks[0] = copy_rows(banks[0].clone(), &whole, &seen, &own_schema, workspace)?;
     drop(whole);
     let most = tables.iter().map(Table::rows).max().unwrap_or(0) as u64;
     flags.max_rows = flags.max_rows.or((most > 1 << 20).then_some(most));

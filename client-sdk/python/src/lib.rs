@@ -46,17 +46,17 @@ mod _core {
     #[pymodule_export]
     use super::rounds::PyRounds;
     #[pymodule_export]
-    use super::scoring::{Scorer, export, features, inputs, read_covers, save};
+    use super::scoring::{Scorer, export, inputs, read_covers, save, write_file};
     #[pymodule_export]
     use super::service::PyService;
     #[pymodule_export]
     use super::shards::{answer_request, check_sharded, decrypt_file, encrypt_file};
     #[pymodule_export]
     use super::specs::{
-        audit, choose_edition, choose_proof, comparison, continuation, declare_weight,
-        default_quorum, drift, evaluation, finding, infer, job_ranges, job_schema, join, read_job,
-        renamed_keys, settle_sealing, threshold, training, vertical_table, workloads,
-        written_tree_keys,
+        audit, choose_edition, choose_proof, comparison, continuation, declare_customer,
+        declare_weight, default_quorum, drift, evaluation, finding, infer, job_ranges, job_schema,
+        join, read_job, renamed_keys, settle_sealing, threshold, training, vertical_table,
+        workloads, written_tree_keys,
     };
     #[pymodule_export]
     use super::waiting::stop_threads;

@@ -267,7 +267,7 @@ impl PyParty {
             let rules = find_rules(&self.party, &job.into());
             if let Some(own) = rules.own_schema() {
                 source.own = own.file.own();
-                source.options = own.declare_zones(source.options);
+                source.options = own.declare_formats(source.options);
             }
             if let Some(fault) = find_table_fault(source.clone(), &rules).await? {
                 decline_job(&self.party, job).await;

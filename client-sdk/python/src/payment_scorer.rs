@@ -36,7 +36,7 @@ impl PyPaymentScorer {
         })?;
         let mut table = DataSource::from(TableOrigin::from(frame));
         table.own = self.schema.file.own();
-        table.options = self.schema.declare_zones(allow_empty());
+        table.options = self.schema.declare_formats(allow_empty());
         let lines = self.waits.wait(py, async {
             Some(self.scorer.read().await.as_ref()?.score_table(table, timeout).await)
         })?;

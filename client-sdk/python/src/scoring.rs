@@ -8,7 +8,7 @@ use quorate_client::internal::{
     AdaptEvent, AdaptInput, SavedModel, ScoredTable, ScoringInput, adapt, save_model,
 };
 use quorate_client::learn::LearnError;
-use quorate_client::learn::boost::{self, OwnCovers};
+use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::data::{Dataset, Hints};
 use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::features::Design;
@@ -16,11 +16,11 @@ use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::party::DataSource;
-use quorate_client::result_file::write_result;
+use quorate_client::result_file::{replace_file, write_result};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::scoring::RowsToScore;
 use quorate_client::table::{OwnColumns, ReadOptions, TableOrigin};
-use quorate_protocols::workload::{BoostSpec, Schema};
+use quorate_protocols::workload::Schema;
 use serde_json::Value;
 
 use crate::errors::{misused, of_any, of_worse_model, warn};
@@ -66,6 +66,8 @@ fn parse_covers(py: Python<'_>, covers: Option<&str>) -> PyResult<Option<OwnCove
 pub(crate) struct Scorer {
     model: ModelDocument,
     covers: Option<OwnCovers>,
+    /// The share of a column that may be unusable, in place of a scorer's default limits.
+    limit: Option<f64>,
 }
 
 impl Scorer {
@@ -90,6 +92,8 @@ impl Scorer {
         let mut scored = py
             .detach(|| ScoredTable::read(&self.model, input))
             .map_err(|error| misused(py, error))?;
+        let remedy = |error: LearnError| format!("{error}. In Python: model.tolerate(SHARE)");
+        scored.check.enforce(|_| self.limit).map_err(|error| misused(py, remedy(error)))?;
         warn(py, std::mem::take(&mut scored.check.warnings))?;
         Ok(scored)
     }
@@ -99,10 +103,23 @@ impl Scorer {
 impl Scorer {
     /// Parses the texts of a model's file and of its covers.
     #[new]
-    #[pyo3(signature = (model, covers=None))]
-    fn new(py: Python<'_>, model: &str, covers: Option<&str>) -> PyResult<Self> {
+    #[pyo3(signature = (model, covers=None, limit=None))]
+    fn new(
+        py: Python<'_>,
+        model: &str,
+        covers: Option<&str>,
+        limit: Option<f64>,
+    ) -> PyResult<Self> {
         let model = serde_json::from_str(model).map_err(|error| misused(py, error))?;
-        Ok(Self { model, covers: parse_covers(py, covers)? })
+        Ok(Self { model, covers: parse_covers(py, covers)?, limit })
+    }
+
+    /// Returns the rows as XGBoost takes them, as 32-bit floats.
+    fn features<'py>(&self, py: Python<'py>, frame: &Frame) -> PyResult<Bound<'py, PyBytes>> {
+        let scored = self.score(py, frame, None, None)?;
+        let found =
+            self.model.xgboost_features(&scored.data).map_err(|error| misused(py, error))?;
+        Ok(PyBytes::new(py, &Vec::from_iter(found.1.iter().flat_map(|value| value.to_le_bytes()))))
     }
 
     /// Returns a value for each class of each row, as 64-bit floats.
@@ -205,7 +222,7 @@ pub(crate) fn export<'py>(
     format: &str,
     covers: Option<&str>,
 ) -> PyResult<(Bound<'py, PyBytes>, String)> {
-    let file: ModelFile = serde_json::from_str(model).map_err(|error| misused(py, error))?;
+    let file: ModelDocument = serde_json::from_str(model).map_err(|error| misused(py, error))?;
     let format: ExportFormat = format.parse().map_err(|error: String| misused(py, error))?;
     let covers = parse_covers(py, covers)?.filter(|_| format == ExportFormat::Xgboost);
     let found = py.detach(|| match covers {
@@ -241,7 +258,8 @@ pub(crate) fn save(
                 if let Some(own) = own {
                     let own = SchemaDocument::read(&own)?;
                     source.own = own.file.own();
-                    source.options = own.declare_columns(own.declare_zones(source.options.clone()));
+                    source.options =
+                        own.declare_columns(own.declare_formats(source.options.clone()));
                 }
                 save_model(&path, (&file, text.as_bytes()), (&source, party))
             });
@@ -255,6 +273,15 @@ pub(crate) fn save(
         covers.write_beside(&place)?;
     }
     worse.map_or(Ok(place), |worse| Err(of_worse_model(py, &worse)))
+}
+
+/// Writes a file as the program does.
+#[pyfunction]
+pub(crate) fn write_file(path: PathBuf, content: &[u8]) -> PyResult<()> {
+    let describe = |error: std::io::Error| {
+        std::io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+    };
+    Ok(replace_file(&path, content).map_err(describe)?)
 }
 
 /// Returns the covers beside the file of a model as JSON, if there are any; `text` is the content of that file.
@@ -284,19 +311,5 @@ pub(crate) fn inputs<'py>(
         row.ones.iter().for_each(|at| values[*at] = 1.0);
         bytes.extend(values.iter().flat_map(|value| value.to_le_bytes()));
     }
-    Ok(PyBytes::new(py, &bytes))
-}
-
-/// The rows as XGBoost takes them, as 32-bit floats; `spec` is the table `[boost]` as JSON.
-#[pyfunction]
-pub(crate) fn features<'py>(
-    py: Python<'py>,
-    spec: &str,
-    frame: &Frame,
-) -> PyResult<Bound<'py, PyBytes>> {
-    let spec: BoostSpec = serde_json::from_str(spec).map_err(|error| misused(py, error))?;
-    let data = rows(py, &spec.schema, frame)?;
-    let found = boost::features(&spec, &data);
-    let bytes: Vec<u8> = found.iter().flat_map(|value| value.to_le_bytes()).collect();
     Ok(PyBytes::new(py, &bytes))
 }

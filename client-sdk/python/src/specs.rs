@@ -107,6 +107,18 @@ pub(crate) fn declare_weight(
     Ok(own.text(&[]))
 }
 
+/// Returns the text of a schema file, given as JSON with its key `customer`, if no key of the frame contradicts it.
+#[pyfunction]
+pub(crate) fn declare_customer(py: Python<'_>, file: &str, frame: &Frame) -> PyResult<String> {
+    let own: SchemaDocument = serde_json::from_str(file).map_err(|error| misused(py, error))?;
+    let origin = TableOrigin::from(frame);
+    let options = own.declare_columns(ReadOptions::default());
+    let checked = py.detach(|| own.check_customers(&origin.read(&options)?));
+    let remedy = "In Python: placeholders=[KEY], or large_customers=True";
+    checked.map_err(|error| misused(py, format!("{error}. {remedy}")))?;
+    Ok(own.text(&[]))
+}
+
 /// One schema of several, by the names of their parties; or how they contradict each other. All as JSON.
 #[pyfunction]
 pub(crate) fn join(py: Python<'_>, schemas: &str) -> PyResult<String> {
@@ -120,11 +132,12 @@ pub(crate) fn join(py: Python<'_>, schemas: &str) -> PyResult<String> {
     .to_string())
 }
 
-/// Returns the `columns` of a schema file as a job writes them, and the range `real` of a numeric target. All are JSON.
+/// Returns the `columns` of a schema file as a job writes them, the range `real` of a numeric target, and the key `expected`. All
+/// are JSON.
 #[pyfunction]
 pub(crate) fn job_ranges(py: Python<'_>, file: &str) -> PyResult<String> {
     let own: SchemaDocument = serde_json::from_str(file).map_err(|error| misused(py, error))?;
-    Ok(json!({ "columns": own.file.columns, "real": own.real_target() }).to_string())
+    Ok(json!({ "columns": own.file.columns, "real": own.real_target(), "expected": own.list_expected() }).to_string())
 }
 
 /// Returns the table `[vertical]` of a job, given the parties' names and schemas. All are JSON.

@@ -102,3 +102,61 @@ def test_a_model_predicts_as_scikit_learn_does_and_warns_of_a_used_stream(joint)
     joint.scores(stream)
     with pytest.warns(UserWarning, match="can be read only once"):
         assert len(joint.alerts(stream, number=3)) == 0
+
+
+def test_an_adapted_model_and_its_exports_read_their_banks_table(joint, tmp_path, java):  # noqa: F811
+    def as_kept(rows):
+        """The bank keeps debits in cents, and has its own words."""
+        channel = rows["channel"].map({"web": "W", "shop": "S"})
+        return rows.assign(amount=-100 * rows["amount"], channel=channel).rename(
+            columns={"amount": "Betrag"}
+        )
+
+    later = payments(9, 300)
+    scores = joint.adapt(payments(0)).scores(later)[:, 1]
+    lines = 'rename.Betrag = "amount"\nunits.amount = -0.01\nvalues.channel = { W = "web", S = "shop" }\n'
+    quorate.Schema.infer(as_kept(payments(0)), "fraud").save(tmp_path / "own.toml")
+    (tmp_path / "own.toml").write_text(lines + (tmp_path / "own.toml").read_text())
+    joint.adapt(as_kept(payments(0)), schema=tmp_path / "own.toml").save(tmp_path / "own.json")
+
+    model, rows = quorate.Model.read(tmp_path / "own.json"), as_kept(later).drop(columns="fraud")
+    for format in ("onnx", "sql", "pmml"):
+        model.export(format, tmp_path / format)
+    by_database = by_sql(duckdb.connect(), rows, (tmp_path / "sql").read_text())
+    exports = [model.scores(rows), by_onnx(tmp_path / "onnx", rows), by_database]
+    for found in exports + ([by_pmml(tmp_path / "pmml", rows, 1, java).to_numpy()] if java else []):
+        assert np.abs(np.reshape(found, (len(rows), -1))[:, -1] - scores).max() < 1e-6
+    with pytest.raises(quorate.Error, match="cannot apply the model's `units` of column amount"):
+        model.to_xgboost()
+    with pytest.raises(quorate.Error, match="already adapted"):
+        model.adapt(as_kept(payments(0)))
+
+
+def test_xgboost_reads_the_cents_of_an_adapted_model(joint, tmp_path):
+    own, later = (
+        rows.assign(amount=100 * rows["amount"]) for rows in (payments(0), payments(9, 300))
+    )
+    quorate.Schema.infer(own, "fraud").save(tmp_path / "own.toml")
+    (tmp_path / "own.toml").write_text(
+        "units.amount = 0.01\n" + (tmp_path / "own.toml").read_text()
+    )
+    model = joint.adapt(own, schema=tmp_path / "own.toml")
+    booster, features = model.to_xgboost(), model.features(later)
+    amounts = features[:, booster.feature_names.index("amount")]
+    assert np.allclose(amounts, later["amount"], equal_nan=True)
+    found = booster.predict(xgboost.DMatrix(features, feature_names=booster.feature_names))
+    assert np.abs(found - model.scores(later)[:, 1]).max() < 1e-6
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [(-1, "opposite sign"), (100, "column amount"), (np.nan, "Correct the export")],
+)
+def test_a_misread_column_stops_the_scorer_unless_it_is_tolerated(joint, change, cause):
+    rows = payments(9, 100)
+    broken = rows.assign(amount=rows["amount"] * change)
+    for score in (joint.scores, joint.predict, joint.reasons):
+        with pytest.raises(quorate.Error, match=cause):
+            score(broken)
+    assert len(joint.scores(broken.head(99))) == 99
+    assert len(joint.tolerate(1).scores(broken)) == 100

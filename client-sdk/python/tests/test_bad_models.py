@@ -38,7 +38,11 @@ def test_reversed_labels_stop_their_party_or_keep_the_good_model(tmp_path):
             ruined.save(path)
         assert quorate.Model.read(path) == good
         assert quorate.Model.read(tmp_path / f"model-{ruined.document['job'][:8]}.json") == ruined
-        assert vars(pickle.loads(pickle.dumps(ruined))).keys() == {"document", "covers"}
+        assert vars(pickle.loads(pickle.dumps(ruined))).keys() == {
+            "document",
+            "covers",
+            "max_unusable_share",
+        }
 
         job = create()
         with pytest.raises(quorate.Refused, match="mostly_positive"):

@@ -2,7 +2,6 @@
 
 import os
 import signal
-import socket
 import subprocess
 import sys
 import textwrap
@@ -15,20 +14,6 @@ import pytest
 
 import quorate_client as quorate
 from quorate_client import binary
-
-
-def test_the_aggregators_port_is_reserved_while_the_authorities_start(monkeypatch):
-    services = quorate.local(parties=0, authorities=1)
-    start = services._start
-
-    def start_after_a_rival(folder, name, role, words):
-        with socket.socket() as rival, pytest.raises(OSError, match="in use"):
-            rival.bind(("127.0.0.1", int(words[-1].rpartition(":")[2])))
-        return start(folder, name, role, words)
-
-    monkeypatch.setattr(services, "_start", start_after_a_rival)
-    with services as q:
-        assert q.create(quorate.Sum(dim=1, max_abs=1, parties=3))
 
 
 def test_a_sum_in_a_notebook():
@@ -227,6 +212,7 @@ def test_a_killed_bank_goes_on_with_the_same_model(tmp_path):
     with quorate.local(parties=1) as q:
         job = q.create(quorate.Average(dim=2, rounds=5, parties=2))
         words = [str(tmp_path / "bank"), q.aggregator_url, ",".join(q.authority_urls), job]
+        binary.run("join", "--store", words[0], stdin=q.invite("bank"))
         start = [sys.executable, "-c", code, *words]
         found = []
 

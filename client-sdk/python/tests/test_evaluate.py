@@ -169,7 +169,7 @@ def test_two_models_with_other_columns_are_compared_on_the_same_rows(rows, tmp_p
     assert found["better"] == "new" and found["decided_by"] == "average_precision"
     figures = {one["name"]: one for one in found["figures"]}
     for model, name in zip(models, ("old", "new"), strict=True):
-        scores = model.scores(new)[:, 1]
+        scores = model.tolerate(1).scores(new)[:, 1]
         assert abs(figures["auc"][name] - roc_auc_score(truth, scores)) < 0.01
         exact = average_precision_score(truth, scores)
         assert abs(figures["average_precision"][name] - exact) < 0.01

@@ -98,7 +98,7 @@ def by_pmml(path, rows, count, java):
 @pytest.mark.parametrize(("document", "seed"), list(cases()))
 def test_other_systems_tell_the_same_scores(document, seed, tmp_path, java):
     rng = random.Random(seed)
-    model, schema = quorate.Model(document), schema_of(document)
+    model, schema = quorate.Model(document).tolerate(1), schema_of(document)
     assert model.classes == schema["classes"]
     expected = model.export("sql", tmp_path / "model.sql")
     assert [one["name"] for one in expected] == [column["name"] for column in schema["columns"]]

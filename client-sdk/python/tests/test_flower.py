@@ -329,14 +329,14 @@ def create_check(q, **changes):
     return q.create(replace(spec, **changes))
 
 
-def create_weights(q, check, parties=3, max_rows=flower.MAX_ROWS):
+def create_weights(q, check, parties=3, max_rows=flower.MAX_ROWS, clip=64.0):
     spec = quorate.Average(
         title=f"Flower: weights, checked by {check}",
         parties=parties,
         dim=flower.HEAD + 3,
         rounds=100,
         max_rows=max_rows,
-        clip=64.0,
+        clip=clip,
         match_names=False,
     )
     return q.create(spec)
@@ -656,6 +656,20 @@ def test_banks_can_require_a_clip(clip, q, tmp_path, caplog):
     check, is_accepted = create_check(q), float(clip) == 64
     assert send(grid, create_weights(q, check), check) == [is_accepted] * 3
     assert is_accepted or ("but quorate-clip is" in caplog.text and grid.runs == [])
+
+
+def test_a_bank_keeps_the_clip_of_its_first_run_until_it_names_another(q, tmp_path, caplog):
+    nodes = banks(q, tmp_path, 3)
+    for clip, named, is_accepted in [
+        (64.0, {}, True),
+        (32.0, {}, False),
+        (32.0, {"quorate-clip": 32}, True),
+    ]:
+        grid, check = make_grid([node | named for node in nodes]), create_check(q)
+        assert (
+            send(grid, create_weights(q, check, clip=clip), check, lr=1 / clip) == [is_accepted] * 3
+        )
+    assert "this node's earlier runs had 64.0" in caplog.text
 
 
 def test_every_argument_of_a_party_is_a_key_of_the_node_config(monkeypatch):

@@ -219,7 +219,8 @@ def run(*arguments):
 
 
 def schema(path):
-    return tomllib.loads(run("schema", "infer", str(path), "--target", "late"))
+    inferred = tomllib.loads(run("schema", "infer", str(path), "--target", "late"))
+    return {key: value for key, value in inferred.items() if key not in ("decimal", "dates")}
 
 
 def model_hash(path, fields, days):

@@ -1,15 +1,19 @@
-//! The processes of a deployment on this machine: authorities, one aggregator, banks.
+//! The processes of a deployment on this machine: authorities, one aggregator, banks. The services admit only these roles.
 
 use std::ffi::{OsStr, OsString};
+use std::io::Write as _;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use crate::api::Hex32;
-use anyhow::{Context, bail};
+use crate::invitations::InvitationLine;
+use crate::service::Service;
+use anyhow::{Context, bail, ensure};
 use serde::Deserialize;
 
-use super::supervisor::{ServiceProcess, any_port};
+use super::supervisor::{ServiceProcess, any_port, isolate_command};
 
 /// The fewest honest contributors that the authorities accept.
 pub const K_MIN: u32 = 2;
@@ -18,6 +22,8 @@ pub const COLLUDERS: u32 = 1;
 
 /// Key authorities.
 pub const AUTHORITIES: usize = 2;
+
+const AGGREGATOR: &str = "aggregator";
 
 /// Tenant of deployments on loopback.
 const TENANT: &str = "demo";
@@ -33,6 +39,22 @@ pub struct Fleet {
     pub aggregator: ServiceProcess,
     /// The banks that were added, in order.
     pub banks: Vec<ServiceProcess>,
+    /// `None` if the services are open.
+    credentials: Option<FleetCredentials>,
+}
+
+/// What the roles of a fleet need to reach its aggregator.
+struct FleetCredentials {
+    /// The aggregator's invitation, which is the same for everybody.
+    invitation: String,
+    /// The token that creates and follows jobs.
+    creator: InvitationLine,
+}
+
+impl std::fmt::Debug for FleetCredentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("FleetCredentials").finish_non_exhaustive()
+    }
 }
 
 impl Fleet {
@@ -45,33 +67,23 @@ impl Fleet {
         Ok(TcpListener::bind(any_port())?.local_addr()?)
     }
 
-    /// Starts `authorities` key authorities of `program`, with stores and logs under `folder`.
+    /// Starts key authorities of `program` with further `flags`, and with stores and logs under `folder`. They fetch the replies
+    /// of threshold jobs from an `aggregator`, which need not run yet.
     ///
     /// # Errors
     /// When one does not start.
-    pub async fn authorities(
-        program: &Path,
-        folder: &Path,
-        authorities: usize,
-    ) -> anyhow::Result<Vec<ServiceProcess>> {
-        Self::authorities_of(program, folder, authorities, None).await
-    }
-
-    /// As [`Fleet::authorities`], with authorities that fetch the replies of threshold jobs from an
-    /// aggregator at `aggregator`, which need not run yet.
-    ///
-    /// # Errors
-    /// When one does not start.
-    pub async fn authorities_of(
+    pub async fn start_authorities(
         program: &Path,
         folder: &Path,
         authorities: usize,
         aggregator: Option<SocketAddr>,
+        flags: &[&str],
     ) -> anyhow::Result<Vec<ServiceProcess>> {
         let mut services = Vec::with_capacity(authorities);
         for letter in ('a'..='z').take(authorities) {
             let name = format!("authority-{letter}");
             let mut args = words(&["authority", "--name", &name, "--tenant", TENANT]);
+            args.extend(words(flags));
             if let Some(aggregator) = aggregator {
                 args.extend(words(&["--aggregator", &format!("http://{aggregator}")]));
             }
@@ -83,43 +95,45 @@ impl Fleet {
         Ok(services)
     }
 
-    /// Starts an aggregator, which reaches its authorities at `urls`.
-    ///
-    /// # Errors
-    /// When it does not start.
-    pub async fn start(
-        program: &Path,
-        folder: &Path,
-        authorities: Vec<ServiceProcess>,
-        urls: &[String],
-    ) -> anyhow::Result<Self> {
-        Self::start_at(program, folder, authorities, urls, None).await
-    }
-
     /// Starts two authorities and an aggregator.
     ///
     /// # Errors
     /// When one does not start.
     pub async fn start_usual(program: &Path, folder: &Path) -> anyhow::Result<Self> {
-        let authorities = Self::authorities(program, folder, AUTHORITIES).await?;
-        let urls: anyhow::Result<Vec<_>> = authorities.iter().map(ServiceProcess::url).collect();
-        Self::start(program, folder, authorities, &urls?).await
+        Self::start_invited(program, folder, AUTHORITIES).await
     }
 
     /// Starts what a threshold job needs: one authority, which fetches ciphertexts at its aggregator,
     /// and that aggregator.
     ///
     /// # Errors
-    /// When one does not start, or another process takes the aggregator's port before it does.
+    /// When one does not start.
     pub async fn threshold(program: &Path, folder: &Path) -> anyhow::Result<Self> {
-        let address = Some(Self::reserve()?);
-        let authorities = Self::authorities_of(program, folder, 1, address).await?;
-        let urls =
-            authorities.iter().map(ServiceProcess::url).collect::<anyhow::Result<Vec<_>>>()?;
-        Self::start_at(program, folder, authorities, &urls, address).await
+        let fleet = Self::start_invited(program, folder, 1).await?;
+        if let (Some(own), [authority]) = (&fleet.credentials, &fleet.authorities[..]) {
+            let store = locate_store(folder, authority.name());
+            run_on_store(program, &["join"], &store, &own.invitation)?;
+        }
+        Ok(fleet)
     }
 
-    /// As [`Fleet::start`], with the aggregator at `address`, which [`Fleet::reserve`] chose.
+    async fn start_invited(
+        program: &Path,
+        folder: &Path,
+        authorities: usize,
+    ) -> anyhow::Result<Self> {
+        let authorities = Self::start_authorities(program, folder, authorities, None, &[]).await?;
+        let store = locate_store(folder, AGGREGATOR);
+        let invitations = invite(program, folder, &authorities, "--aggregator")?;
+        run_on_store(program, &["join"], &store, &invitations)?;
+        let mut fleet = Self::start_at(program, folder, authorities, &[], None).await?;
+        let invitation = run_on_store(program, &["invite"], &store, "")?;
+        let creator = create_token(program, &store, "creator")?;
+        fleet.credentials = Some(FleetCredentials { invitation, creator });
+        Ok(fleet)
+    }
+
+    /// Starts an aggregator with further `flags`, at an `address` that [`Fleet::reserve`] chose.
     ///
     /// # Errors
     /// When it does not start.
@@ -127,28 +141,48 @@ impl Fleet {
         program: &Path,
         folder: &Path,
         authorities: Vec<ServiceProcess>,
-        urls: &[String],
+        flags: &[&str],
         address: Option<SocketAddr>,
     ) -> anyhow::Result<Self> {
-        let mut args = words(&["aggregator", "--tenant", TENANT]);
-        let log = own_folder(folder, "aggregator", &mut args)?;
-        for url in urls {
-            args.extend(words(&["--authority", url]));
-        }
-        let mut aggregator = ServiceProcess::listening(program, "aggregator", args, log);
+        let mut args = words(&[AGGREGATOR, "--tenant", TENANT]);
+        let log = own_folder(folder, AGGREGATOR, &mut args)?;
+        args.extend(words(flags));
+        let mut aggregator = ServiceProcess::listening(program, AGGREGATOR, args, log);
         if let Some(address) = address {
             aggregator = aggregator.at(address);
         }
         aggregator.start().await?;
         let (program, folder) = (program.to_owned(), folder.to_owned());
-        Ok(Self { program, folder, authorities, aggregator, banks: Vec::new() })
+        Ok(Self { program, folder, authorities, aggregator, banks: Vec::new(), credentials: None })
+    }
+
+    /// Returns the aggregator as the creator of jobs reaches it.
+    ///
+    /// # Errors
+    /// When no HTTP client can be made.
+    pub fn reach_aggregator(&self) -> anyhow::Result<Service> {
+        let service = Service::at(&self.aggregator.url()?)?;
+        Ok(match &self.credentials {
+            Some(own) => service.showing(&own.creator)?,
+            None => service,
+        })
+    }
+
+    /// Returns one of the services as an observer reaches it. Each service has only one observer.
+    ///
+    /// # Errors
+    /// When it issues no token.
+    pub fn observe(&self, service: &ServiceProcess) -> anyhow::Result<Service> {
+        let store = locate_store(&self.folder, service.name());
+        let token = create_token(&self.program, &store, "observer")?;
+        Ok(Service::at(&service.url()?)?.showing(&token)?)
     }
 
     /// Adds a bank that takes part in `job` with the rows of `data` and `options` beside; it is not
     /// started yet.
     ///
     /// # Errors
-    /// When its folder cannot be made.
+    /// When its folder cannot be made, or it cannot join the services.
     pub fn add_bank<S: AsRef<OsStr>>(
         &mut self,
         name: &str,
@@ -165,6 +199,16 @@ impl Fleet {
             args.extend(words(&["--authority", &authority.url()?]));
         }
         let log = own_folder(&self.folder, name, &mut args)?;
+        if let Some(own) = &self.credentials {
+            let invitations =
+                invite(&self.program, &self.folder, &self.authorities, name)? + &own.invitation;
+            run_on_store(
+                &self.program,
+                &["join"],
+                &locate_store(&self.folder, name),
+                &invitations,
+            )?;
+        }
         self.banks.push(ServiceProcess::connecting(&self.program, name, args, log));
         Ok(())
     }
@@ -300,10 +344,52 @@ fn words(words: &[&str]) -> Vec<OsString> {
     words.iter().map(OsString::from).collect()
 }
 
+fn locate_store(folder: &Path, name: &str) -> PathBuf {
+    folder.join(name).join("store")
+}
+
+/// Returns the invitations of all `authorities` for a party, or for `--aggregator`.
+fn invite(
+    program: &Path,
+    folder: &Path,
+    authorities: &[ServiceProcess],
+    whom: &str,
+) -> anyhow::Result<String> {
+    let ask = |own: &ServiceProcess| {
+        run_on_store(program, &["invite", whom], &locate_store(folder, own.name()), "")
+    };
+    authorities.iter().map(ask).collect()
+}
+
+/// Returns a new token that has the name of its `role`.
+fn create_token(program: &Path, store: &Path, role: &str) -> anyhow::Result<InvitationLine> {
+    let line = run_on_store(program, &["token", "create", role, "--role", role], store, "")?;
+    line.trim().parse().context("the new token is damaged")
+}
+
+/// Runs a short command, and returns its output. Other users can read its `words`, so credentials belong in its `input`.
+fn run_on_store(
+    program: &Path,
+    words: &[&str],
+    store: &Path,
+    input: &str,
+) -> anyhow::Result<String> {
+    let mut command = isolate_command(program);
+    command.args(words).arg("--store").arg(store);
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().with_context(|| format!("cannot run {}", program.display()))?;
+    // If the command has ended already, its status says why.
+    let _ = child.stdin.take().map(|mut pipe| pipe.write_all(input.as_bytes()));
+    let done = child.wait_with_output()?;
+    let said = String::from_utf8_lossy(&done.stderr);
+    ensure!(done.status.success(), "`quorate {}` failed: {}", words.join(" "), said.trim());
+    Ok(String::from_utf8(done.stdout)?)
+}
+
 /// Makes the folder of a process, names its store in `args` and returns the path of its log.
 fn own_folder(folder: &Path, name: &str, args: &mut Vec<OsString>) -> anyhow::Result<PathBuf> {
     let own = folder.join(name);
     std::fs::create_dir_all(&own).with_context(|| format!("cannot create {}", own.display()))?;
-    args.extend([OsString::from("--store"), own.join("store").into()]);
+    args.extend([OsString::from("--store"), locate_store(folder, name).into()]);
     Ok(own.join("log.txt"))
 }

@@ -54,12 +54,19 @@ pub struct WatchedRound {
 #[derive(Clone, Debug)]
 pub struct Followed {
     aggregator: AggregatorClient,
+    observer: Option<Service>,
     key: VerifyKey,
     job: Hex32,
     manifest: Manifest,
     state: ModelState,
     opened: usize,
     open: Option<Verified<RoundOpen>>,
+}
+
+impl From<Service> for AggregatorClient {
+    fn from(service: Service) -> Self {
+        Self { service }
+    }
 }
 
 impl AggregatorClient {
@@ -135,7 +142,16 @@ impl AggregatorClient {
         let state = ModelState::of_job(&manifest);
         let key = info.verify.into();
         let aggregator = self.clone();
-        Ok(Followed { aggregator, key, job, manifest, state, opened: 0, open: None })
+        Ok(Followed {
+            aggregator,
+            observer: None,
+            key,
+            job,
+            manifest,
+            state,
+            opened: 0,
+            open: None,
+        })
     }
 
     /// What was spent on each data set, where the service at this address is an authority.
@@ -202,7 +218,13 @@ impl Followed {
     /// As [`Followed::status`].
     pub async fn facts(&self, after: u64) -> anyhow::Result<Vec<AuditEntry>> {
         let path = format!("/v1/facts?after={after}&job={}", self.job);
-        Ok(self.aggregator.service.json(&path).await?)
+        Ok(self.observer.as_ref().unwrap_or(&self.aggregator.service).json(&path).await?)
+    }
+
+    /// Reads the facts through `observer`, because a creator's token does not reach them.
+    #[must_use]
+    pub fn observing(self, observer: Service) -> Self {
+        Self { observer: Some(observer), ..self }
     }
 
     /// The rounds opened since the last call, each checked against its signed record.

@@ -51,8 +51,8 @@ impl SealedCourse {
     ///
     /// # Errors
     /// If the job cannot be followed.
-    pub async fn fetch(aggregator: &str, job: Hex32) -> anyhow::Result<Self> {
-        let mut followed = AggregatorClient::at(aggregator)?.follow(job).await?;
+    pub async fn fetch(aggregator: &AggregatorClient, job: Hex32) -> anyhow::Result<Self> {
+        let mut followed = aggregator.follow(job).await?;
         let (mut rounds, mut state) = (Vec::new(), followed.state().clone());
         loop {
             let opened = followed.opened().await?;

@@ -303,7 +303,7 @@ impl JobCosigner<'_> {
     /// Keeps two signed statements that contradict each other, and returns the error with which the party leaves.
     fn keep_fork(&self, service: &Name, what: &str, evidence: [&str; 2]) -> PartyError {
         let file = self.party.store.dir().join(format!("fork-{:.12}.txt", self.job.to_string()));
-        let kept = match std::fs::write(&file, evidence.join("\n")) {
+        let kept = match crate::result_file::replace_file(&file, evidence.join("\n").as_bytes()) {
             Ok(()) => format!("give {} to your auditor", file.display()),
             Err(error) => format!("cannot write {}: {error}", file.display()),
         };

@@ -78,7 +78,8 @@ pub struct DataSource {
     /// What it calls otherwise than the job.
     pub own: OwnColumns,
     /// The largest share of a column's values that may be beyond the job's range or none of its
-    /// levels. With more the party takes no part, which others see: 1 keeps them from it.
+    /// levels. With more the party takes no part, which others see: 1 keeps them from it. The default
+    /// is infinite, which in a job that only scores means a scorer's default limits.
     pub most_lost: f64,
     /// Rows behind each vector of a job of means.
     pub weight: u64,
@@ -92,7 +93,7 @@ impl From<TableOrigin> for DataSource {
             origin,
             options: ReadOptions::default(),
             own: OwnColumns::default(),
-            most_lost: 1.0,
+            most_lost: f64::INFINITY,
             weight: 1,
             score: usize::MAX,
         }
@@ -358,7 +359,11 @@ impl DataSource {
 
 /// Returns the rule by which the identifiers of a vertical job match.
 pub(super) const fn choose_key_rule(job: &Manifest) -> KeyRule {
-    if job.has_second_vertical_edition() { KeyRule::Current } else { KeyRule::Earlier }
+    match job.vertical_edition() {
+        ..=1 => KeyRule::Earlier,
+        2 | 3 => KeyRule::Current,
+        4.. => KeyRule::WithoutBlanks,
+    }
 }
 
 /// Returns the names of the columns that a vertical job reads from the table of the party `name`.

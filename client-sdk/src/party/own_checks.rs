@@ -1,6 +1,6 @@
 //! What a party checks of its own table before and after a job.
 //!
-//! A party with a schema file stays away if over 80 % of its rows have the declared positive class; the others see only that it
+//! Every party stays away if its table lacks a format or an encoding. One with a schema file also stays away if over 80 % of its rows have the declared positive class; the others see only that it
 //! is absent. With two classes, it also stops if rows with unknown labels outnumber those of the rarer class.
 
 use quorate_crypto::merkle::Hash;
@@ -18,7 +18,7 @@ use super::{
 };
 use crate::api::Hex32;
 use crate::learn::LearnError;
-use crate::table::{Reading, Table};
+use crate::table::{Reading, Table, exact_number};
 use crate::trainer::{CsvTrainer, expect_header};
 
 /// Reads a party's table with the job's names, texts and units. `columns` locate the header of a table with unreadable rows.
@@ -48,8 +48,24 @@ pub struct TableFault {
     pub text: String,
 }
 
-/// Returns why the party must join no job, by its owner's `rules` alone: over a tenth of the rows are
-/// of other months, nearly all labels are positive, or many are unknown.
+impl TableFault {
+    /// The cause if the table lacks a format or an encoding.
+    pub const FORMATS: &str = "formats";
+    /// The cause if most of a column has another sign or size than the schema file says.
+    pub const OTHER_NUMBERS: &str = "other-numbers";
+}
+
+/// Returns whether a file has a header. One without holds vectors, which have their own reader.
+fn has_header(source: &DataSource) -> bool {
+    let is_name = |name: &String| !name.is_empty() && exact_number(name).is_none();
+    let columns = || source.origin.columns(&source.options);
+    source.origin.file().is_none()
+        || source.options.vector.is_empty()
+            && columns().is_ok_and(|own| own.header().iter().any(is_name))
+}
+
+/// Returns why the party must join no job, by its owner's `rules` alone: the table lacks a format or
+/// an encoding, over a tenth of the rows are of other months, nearly all labels are positive, or many are unknown.
 ///
 /// # Errors
 /// When the rules contradict the decision. A job reports a table that cannot be read.
@@ -59,12 +75,24 @@ pub async fn find_table_fault(
 ) -> Result<Option<TableFault>, PartyError> {
     let (reading, labels) =
         (rules.to_reading()?, rules.own_schema().and_then(|own| LabelCheck::of(own)));
-    if labels.is_none() && reading.months.is_none() {
-        return Ok(None);
-    }
+    let schema = rules.own_schema().cloned();
     reading.apply(&mut source.options, &mut source.own);
     off_thread(move || {
+        if !has_header(&source) {
+            return None;
+        }
         let table = read_table(&source, labels.iter().map(LabelCheck::target)).ok()?;
+        if let Err(error) = table.check_formats() {
+            return Some(TableFault {
+                cause: TableFault::FORMATS,
+                text: format!("{error}. Nothing was sent"),
+            });
+        }
+        if let Some(fault) = schema.and_then(|own| own.find_other_numbers(&table)) {
+            let text =
+                format!("{fault}. If the table is right, infer that file again. Nothing was sent");
+            return Some(TableFault { cause: TableFault::OTHER_NUMBERS, text });
+        }
         let others = table.count_other_months().filter(|(others, _)| 9 * others > table.rows());
         if let Some((_, note)) = others {
             let text = format!(

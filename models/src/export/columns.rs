@@ -6,7 +6,7 @@ use quorate_protocols::workload::{Column, ColumnKind, Quantity, Schema};
 use super::{Holds, InputKind, ModelInput, RawColumn};
 use crate::error::LearnError;
 use crate::table::usual_spellings::texts;
-use crate::table::{number, range};
+use crate::table::{LevelIndex, number, range};
 
 /// Returns the columns of a schema, and an input for each of its parts in their order.
 ///
@@ -21,7 +21,7 @@ pub(in super::super) fn portable_columns(
         let parts = column.kind.parts().count();
         inputs.push(ModelInput { column: place, kind });
         inputs.extend((1..parts).map(|_| ModelInput { column: place, kind: InputKind::IsPresent }));
-        columns.push(RawColumn { name: column.name.clone(), holds });
+        columns.push(RawColumn { name: column.name.clone(), holds, zone: None });
     }
     Ok((columns, inputs))
 }
@@ -51,7 +51,9 @@ fn read(column: &Column) -> Result<(Holds, InputKind), LearnError> {
         ColumnKind::Category { levels } if levels.iter().any(|level| range(level).is_some()) => {
             (Holds::Number, ranges(column, levels)?)
         }
-        ColumnKind::Category { levels } => (Holds::Text(texts(levels)), InputKind::Value),
+        ColumnKind::Category { levels } | ColumnKind::Codes { levels } => {
+            (Holds::Text(texts(levels, &LevelIndex::of_kind(&column.kind))), InputKind::Value)
+        }
     })
 }
 

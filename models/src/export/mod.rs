@@ -12,6 +12,7 @@
 
 mod columns;
 mod onnx;
+pub(crate) mod own_table;
 mod pmml;
 mod sql;
 
@@ -98,12 +99,14 @@ pub struct PortableModel {
 pub struct RawColumn {
     pub(super) name: String,
     pub(super) holds: Holds,
+    /// The declared zone of the times from which it is derived.
+    pub(super) zone: Option<String>,
 }
 
 impl RawColumn {
     /// Returns `holds`, followed by the way to compute the column if it is derived. Exported models derive no columns.
     fn explain(&self, holds: &str) -> String {
-        match TimePart::describe_input(&self.name) {
+        match TimePart::describe_input(&self.name, self.zone.as_deref()) {
             Some(how) if self.holds == Holds::Number => format!("{holds}; {how}"),
             _ => holds.to_owned(),
         }

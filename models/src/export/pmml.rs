@@ -35,7 +35,7 @@ impl PmmlWriter<'_> {
     fn document(&self) -> String {
         let model = self.model;
         let mut fields = String::new();
-        for RawColumn { name, holds } in &model.columns {
+        for RawColumn { name, holds, .. } in &model.columns {
             let kind = match holds {
                 Holds::Number => "optype=\"continuous\" dataType=\"double\"",
                 Holds::Date => "optype=\"continuous\" dataType=\"date\"",

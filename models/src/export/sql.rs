@@ -11,6 +11,7 @@ use super::{
 };
 use crate::error::LearnError;
 use crate::table::usual_spellings::{LONGEST_NUMBER, parse_shortest};
+use crate::table::words::spell_fraction;
 use crate::table::{GAP_WORDS, LONGEST_SCIENTIFIC, list_missing_marks, one_line};
 
 /// Largest number whose exponential a double holds with room to spare.
@@ -235,6 +236,9 @@ fn detect_scientific(as_text: &str) -> String {
 fn match_by_value(levels: &TextLevels, own: &str, as_text: &str) -> String {
     let (mut values, mut numbers, mut dates) = (String::new(), String::new(), String::new());
     for (spelling, level) in &levels.spellings {
+        if levels.has_codes && spell_fraction(spelling).is_some() {
+            continue;
+        }
         if let Some(value) = parse_shortest(spelling) {
             values += &format!(" WHEN {} THEN {level}", number(value));
         }

@@ -76,7 +76,7 @@ fn an_export_asks_for_a_derived_column() {
     let model = PortableModel {
         target: "t".into(),
         classes: Vec::new(),
-        columns: vec![RawColumn { name: "at.hour".into(), holds: Holds::Number }],
+        columns: vec![RawColumn { name: "at.hour".into(), holds: Holds::Number, zone: None }],
         inputs: vec![ModelInput { column: 0, kind: InputKind::Value }],
         sums: ModelSums::Trees(vec![(0.0, vec![DecisionTree::Leaf(1.0)])]),
         link: LinkFunction::None,

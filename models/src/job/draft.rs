@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use quorate_protocols::internal::DescribedColumn;
 use quorate_protocols::rejection::Rejection;
 // The list of workloads names the types of their tables.
 use quorate_protocols::workload::*;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use super::defaults;
 use super::general_keys::{GeneralKeys, with_general_keys};
@@ -14,6 +16,7 @@ use super::tables::{PrivacyTable, ThresholdTable};
 use super::trees_draft::TreesDraft;
 use crate::legacy::carried::{CarriedByScheme, split_scheme, unpack_workload};
 use crate::remark::into_texts;
+use crate::rows::expected::{Expectations, list_expected};
 use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
 use crate::table::words::warn_of_merged_levels;
@@ -86,6 +89,7 @@ macro_rules! define_draft {
             pub monotone: Option<BTreeMap<String, i8>>,
             pub validation_date: Option<String>,
             pub vertical_edition: Option<u8>,
+            pub expected: Option<Expectations>,
             pub sum: Option<SumSpec>,
             $(
                 $(pub $key: Option<draft_table!($key, $table)>,)?
@@ -131,7 +135,10 @@ impl JobDraft {
     pub fn read(text: &str) -> Result<Self, toml::de::Error> {
         let mut draft: Self = toml::from_str(text).map_err(shorten_toml_error)?;
         let table: toml::Table = toml::from_str(text).map_err(shorten_toml_error)?;
-        draft.positive = draft.positive.or_else(|| find_nested_text(&table, "positive"));
+        draft.positive = draft.positive.or_else(|| find_nested(&table, "positive"));
+        let columns: Vec<DescribedColumn> = find_nested(&table, "columns").unwrap_or_default();
+        let stated = list_expected(columns.into_iter().map(|own| (own.0.name, own.1)));
+        draft.expected = draft.expected.or(Some(stated).filter(|own| !own.is_empty()));
         if !draft.may_seal()
             && let Some(trees) = draft.boost.as_mut().filter(|trees| trees.edition.is_none())
             && let Some(edition) = defaults::edition(&draft.scheme, &trees.to_spec())
@@ -234,11 +241,31 @@ impl JobDraft {
         })
     }
 
+    /// Returns the columns of the job's tables, unless a finished model has set them.
+    pub(crate) fn list_new_columns(&mut self) -> Vec<&mut Column> {
+        if self.trees_mut().is_some() {
+            return self.trees_mut().into_iter().flat_map(|own| &mut own.schema.columns).collect();
+        }
+        let tuned = self.tune.as_mut().and_then(|tune| tune.train.as_mut());
+        let scored = self.evaluate.as_mut().filter(|table| table.model.is_none());
+        let schemas = [
+            self.train.as_mut().or(tuned).map(|table| &mut table.schema),
+            self.tree.as_mut().map(|table| &mut table.schema),
+            self.bayes.as_mut().map(|table| &mut table.schema),
+            self.stats.as_mut().map(|table| &mut table.schema),
+            scored.map(|table| &mut table.schema),
+        ];
+        let trained = self.vertical.as_mut().filter(|spec| spec.needs_target());
+        let blocks = trained.into_iter().flat_map(|spec| &mut spec.blocks);
+        let of_schemas = schemas.into_iter().flatten().flat_map(|schema| &mut schema.columns);
+        of_schemas.chain(blocks.flat_map(|block| &mut block.columns)).collect()
+    }
+
     /// Returns a warning for each column whose listed levels or classes no table can keep apart.
     #[must_use]
     pub fn warn_of_merged_levels(&self) -> Vec<String> {
         let Ok(job) = self.clone().into_job() else { return Vec::new() };
-        into_texts(warn_of_merged_levels(job.workload.named_values()))
+        into_texts(warn_of_merged_levels(&job.workload))
     }
 
     /// Returns the job without the effect of the keys that a [`JobSpec`](super::JobSpec) lacks.
@@ -251,16 +278,17 @@ impl JobDraft {
         };
         let CarriedByScheme { scheme, proves_bound, vertical_edition } = split_scheme(self.scheme);
         self.scheme = scheme;
+        let expected = self.expected.unwrap_or_default();
         let general = with_general_keys!(self => GeneralKeys {});
-        Ok(Job { general, workload, proves_bound, vertical_edition, way_to_seal: None })
+        Ok(Job { general, workload, proves_bound, vertical_edition, expected, way_to_seal: None })
     }
 }
 
-/// Returns the text of a key in the tables within a table.
-fn find_nested_text(table: &toml::Table, key: &str) -> Option<String> {
+/// Returns the value of a key in the tables within a table.
+fn find_nested<T: DeserializeOwned>(table: &toml::Table, key: &str) -> Option<T> {
     let mut inner = table.values().filter_map(toml::Value::as_table);
-    inner.find_map(|table| match table.get(key) {
-        Some(toml::Value::String(text)) => Some(text.clone()),
-        _ => find_nested_text(table, key),
+    inner.find_map(|table| {
+        let found = table.get(key).and_then(|value| value.clone().try_into().ok());
+        found.or_else(|| find_nested(table, key))
     })
 }

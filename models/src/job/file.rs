@@ -27,6 +27,7 @@ use super::spec::JobSpec;
 use super::trees_draft::{NO_EDITION, OPEN_KEYS};
 use crate::legacy::carried::{is_newer_table, join_scheme, pack_workload, split_scheme};
 use crate::legacy::request::{resolve_client_keys, take_spec, to_request};
+use crate::rows::expected::Expectations;
 use crate::rows::positive::PositiveClass;
 
 /// A job as its author writes it, in TOML or JSON: a [`JobSpec`] and newer keys.
@@ -100,10 +101,15 @@ pub struct NewerKeys {
     /// Edition of a vertical job. With 2, the parties align their rows only by oblivious transfer, identifiers
     /// follow the [current rule](data.md#matching-identifiers), and a linear model with one output ends in the label
     /// holder's stacked model. With 3, the batches of a linear model also grow with the rows, and trees try every column
-    /// first. Earlier parties and services reject a later edition. Default: 1 in a job file, 3 with flags and with schemas in
-    /// Python. Limits: 1 to 3; only with `[vertical]`.
+    /// first. With 4, blanks in an identifier do not count. Default: 1 in a job file, 4 with flags and with schemas in
+    /// Python. Limits: 1 to 4; only with `[vertical]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vertical_edition: Option<u8>,
+    /// The `sign`, `gaps` and `typical` of each column, such as `{ amount = { sign = "positive" } }`. The model stores them, and
+    /// [every scorer](models.md#broken-input) compares them. Default: those of the schema, or of the model that the job continues.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub expected: Option<Expectations>,
     /// The workload, if [`JobSpec`] has no field for its table.
     #[serde(skip)]
     pub workload: Option<Workload>,
@@ -142,6 +148,7 @@ impl From<JobDraft> for JobFile {
             monotone: draft.monotone,
             validation_date: draft.validation_date,
             vertical_edition: draft.vertical_edition,
+            expected: draft.expected,
             workload,
             omitted: omitted.unwrap_or_default(),
         };
@@ -163,6 +170,7 @@ impl From<JobFile> for JobDraft {
             monotone: newer.monotone,
             validation_date: newer.validation_date,
             vertical_edition: newer.vertical_edition,
+            expected: newer.expected,
             workload: newer.workload,
             ..spec.into()
         };

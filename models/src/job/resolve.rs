@@ -7,12 +7,13 @@ use quorate_protocols::workload::{ByName, ColumnRole, SumSpec, Workload};
 use super::draft::{CURRENT_FORMAT, JobDraft};
 use super::resolved::{Job, reject};
 use super::sealing::SealingChoice;
+use crate::table::words::keep_spellings;
 
 /// The validation rows of a job that needs some and names no fraction, in thousandths.
 const DEFAULT_VALIDATION_PERMILLE: u16 = 200;
 
 /// The edition of vertical jobs from flags.
-pub const LAST_VERTICAL_EDITION: u8 = 3;
+pub const LAST_VERTICAL_EDITION: u8 = 4;
 
 /// What the services that will run a job can do.
 #[derive(Clone, Copy, Debug)]
@@ -43,6 +44,7 @@ impl JobDraft {
             )));
         }
         self.assign_roles()?;
+        self.list_new_columns().into_iter().for_each(keep_spellings);
         if self.positive.is_some() {
             self.settle_positive()?;
         }
@@ -69,7 +71,7 @@ impl JobDraft {
         }
         if let Some(edition) = vertical_edition {
             if !(1..=LAST_VERTICAL_EDITION).contains(&edition) {
-                return Err(reject("vertical_edition must be 1, 2 or 3"));
+                return Err(reject("vertical_edition must be 1 to 4"));
             }
             job.vertical_edition = job.vertical_edition.max(edition);
         }

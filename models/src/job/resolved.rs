@@ -15,6 +15,7 @@ use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, Workload};
 use quorate_protocols::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, sealed, threshold};
 
 use super::general_keys::GeneralKeys;
+use crate::rows::expected::Expectations;
 use crate::schema_file::inference::identifiers::refuse_identifiers;
 
 const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the \
@@ -31,6 +32,8 @@ pub struct Job {
     pub(crate) proves_bound: bool,
     /// Its `vertical_edition`, which is 1 for other jobs.
     pub vertical_edition: u8,
+    /// Its key `expected`, which the aggregator keeps beside the manifest.
+    pub expected: Expectations,
     /// What the author must change to get sealed or private trees, if the job has exact ones.
     pub(crate) way_to_seal: Option<String>,
 }
@@ -146,6 +149,7 @@ impl Job {
             version: match vertical_edition {
                 2 => Manifest::SECOND_VERTICAL_EDITION,
                 3 => Manifest::THIRD_VERTICAL_EDITION,
+                4 => Manifest::FOURTH_VERTICAL_EDITION,
                 _ => MANIFEST_VERSION,
             },
             tenant,

@@ -13,6 +13,8 @@ use utoipa::ToSchema;
 use super::{Hex32, waits};
 use crate::learn::held_out::Evaluation;
 
+use crate::rows::expected::Expectations;
+
 /// How a job ended, for JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case", tag = "status")]
@@ -84,7 +86,7 @@ impl LeftParty {
 }
 
 /// What a job takes from earlier jobs.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct JobCompanions {
     /// Parties whose tables have changed with too few others: they give the tables of before.
     pub waiting_changes: Vec<Name>,
@@ -94,6 +96,10 @@ pub struct JobCompanions {
     /// The model that the training continues from, if its creator named it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continues: Option<EarlierModel>,
+    /// The job's key `expected`.
+    #[serde(default, skip_serializing_if = "Expectations::is_empty")]
+    #[schema(value_type = Object)]
+    pub expected: Expectations,
 }
 
 /// The state of a job.

@@ -8,7 +8,6 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::text::listed;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::ColumnKind;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
@@ -18,6 +17,9 @@ use super::adaptation::Adaptation;
 use super::held_out::Evaluation;
 use super::model_file::ModelFile;
 use crate::job::{EarlierModel, JobCompanions, JobStatus};
+use crate::rows::expected::Expectations;
+use crate::schema_file::SchemaDocument;
+use crate::table::OwnTable;
 
 /// A [`ModelFile`] and its [`Provenance`].
 ///
@@ -31,7 +33,7 @@ pub struct ModelDocument {
 }
 
 /// What a job took from earlier jobs, and how its sums came about.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Provenance {
     /// What the training continued from, if it did not begin anew.
@@ -54,7 +56,11 @@ pub struct Provenance {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub zoned_times: BTreeMap<String, bool>,
-    /// The categories without a gap at any party, if `quorate train` has seen all tables.
+    /// The signs, gaps and typical sizes of the job's schema.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub expected: Expectations,
+    /// The categories without a gap, in a file of `quorate train` before 0.10.0.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub complete_categories: Vec<String>,
@@ -62,6 +68,10 @@ pub struct Provenance {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adapted: Option<Adaptation>,
+    /// How that party's table is read.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_table: Option<OwnTable>,
 }
 
 /// The model that a training continued from.
@@ -146,22 +156,31 @@ impl ModelDocument {
                 find_absent(&self.file.history, &companions.absent_parties);
         }
         self.provenance.earlier_tables = companions.waiting_changes;
+        self.provenance.expected = companions.expected;
         if let Some(origin) = &mut self.provenance.origin {
             origin.model = companions.continues;
         }
     }
 
-    /// Returns the columns that are known to have had no gaps in the training.
-    ///
-    /// # Errors
-    /// As [`ModelFile::schema`].
+    /// Returns what the file stores of the values of its columns.
     #[doc(hidden)]
-    pub fn list_complete_columns(&self) -> Result<Vec<&str>, LearnError> {
-        let columns = self.schema()?.columns.iter();
-        // Inference gives this kind only to a column without gaps.
-        let numbers = columns.filter(|column| matches!(column.kind, ColumnKind::Numeric { .. }));
-        let names = numbers.map(|column| &column.name).chain(&self.provenance.complete_categories);
-        Ok(names.map(String::as_str).collect())
+    #[must_use]
+    pub fn list_expected(&self) -> Expectations {
+        let mut expected = self.provenance.expected.clone();
+        for name in &self.provenance.complete_categories {
+            expected.entry(name.clone()).or_default().gaps = Some(0.0);
+        }
+        expected
+    }
+
+    /// Returns the owner's schema file, completed by the lines that an adapted model has kept of it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn complete_schema(&self, schema: SchemaDocument) -> SchemaDocument {
+        match &self.provenance.own_table {
+            Some(kept) => schema.complete(kept),
+            None => schema,
+        }
     }
 
     /// What readers must know of the tables behind the job, as a sentence.

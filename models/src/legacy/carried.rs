@@ -11,7 +11,8 @@ use quorate_protocols::workload::Workload;
 const BOUNDED_SCHEME: &str = "pad-bounded";
 
 /// The values of `scheme` that stand for `pad` with a `vertical_edition`.
-const VERTICAL_SCHEMES: [(u8, &str); 2] = [(2, "pad-vertical-2"), (3, "pad-vertical-3")];
+const VERTICAL_SCHEMES: [(u8, &str); 3] =
+    [(2, "pad-vertical-2"), (3, "pad-vertical-3"), (4, "pad-vertical-4")];
 
 /// The workload tables that a released request has a key for.
 const RELEASED_TABLES: [&str; 12] = [

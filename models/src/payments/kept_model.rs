@@ -23,8 +23,8 @@ use super::record::Payment;
 use super::rules::PaymentRules;
 use crate::learn::LearnError;
 use crate::packed_model::{pack_model, read_packed_model};
-use crate::rows::data::UnusableValues;
 use crate::score::input_check::InputCheck;
+use crate::score::misreading::Misreading;
 
 /// The key `kind` of the file.
 const KIND: &str = "payments";
@@ -210,13 +210,14 @@ impl PaymentsModel {
             let chance = 5.0 * deviation / libm::sqrt(payers as f64);
             let way = if median > 0.0 { "higher" } else { "lower" };
             (payers >= LEAST_PAYERS && median.abs() > libm::log(OTHER_UNIT).max(chance)).then(|| {
-                let rows = logs.len();
-                check.losses.push(UnusableValues { column: column.to_owned(), rows, clipped: rows, ..UnusableValues::default() });
-                format!(
-                    "{column} is typically {:.0} times {way} than in the training, so the scores may be wrong; give \
+                let text = format!(
+                    "{column} is typically {:.0} times {way} than in the training, so the scores would be wrong; give \
                      another unit in a schema file, such as units.{column} = 0.01 for cents",
                     libm::exp(median.abs())
-                )
+                );
+                let (column, rows) = (column.to_owned(), logs.len());
+                check.misreadings.push(Misreading { column, rows, share: 1.0, text: text.clone() });
+                text
             })
         };
         warnings.extend(doubt("settlement_amount", |payment| payment.settled.log_eur()));

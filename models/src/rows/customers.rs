@@ -36,6 +36,12 @@ pub(crate) struct Customers {
 impl Customers {
     /// Groups the rows by their keys in a column.
     pub(crate) fn read(table: &Table, position: usize) -> Self {
+        Self::read_without(table, position, &table.options().placeholders)
+    }
+
+    /// As [`Customers::read`]. A row with one of the `placeholders` names no customer.
+    pub(crate) fn read_without(table: &Table, position: usize, placeholders: &[String]) -> Self {
+        let placeholders = Vec::from_iter(placeholders.iter().map(|text| identify(text)));
         let (apart, rule) = (table.decode_apart(position), table.options().key_rule);
         let (table, position) = apart.as_ref().map_or((table, position), |own| (own, 0));
         let (mut known, mut rows, mut draws, mut unnamed) =
@@ -45,12 +51,14 @@ impl Customers {
             let text = shown(cell);
             let name = match rule {
                 KeyRule::Earlier => text.trim().to_owned(),
-                KeyRule::Current => identify(&text).to_string(),
+                _ => identify(&text).to_string(),
             };
             let draw = key(&[name.as_bytes()]);
-            let number = if cell.is_missing() { next } else { *known.entry(name).or_insert(next) };
+            let is_unnamed = cell.is_missing()
+                || !placeholders.is_empty() && placeholders.contains(&identify(&text));
+            let number = if is_unnamed { next } else { *known.entry(name).or_insert(next) };
             if number == next {
-                unnamed += usize::from(cell.is_missing());
+                unnamed += usize::from(is_unnamed);
                 rows.push(Vec::new());
                 draws.push(draw);
             }
@@ -103,5 +111,21 @@ impl Customers {
                 scores[*row].units = scores[*row].units * i64::from(limit) / length;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_row_of_a_placeholder_is_a_customer() {
+        let table = Table::parse(b"card,y\nguest,0\nK1,0\nguest,1\nK1,1\n").unwrap();
+        let count = |placeholders: &[String]| {
+            let customers = Customers::read_without(&table, 0, placeholders);
+            Vec::from_iter(customers.list_rows().iter().map(Vec::len))
+        };
+        assert_eq!(count(&[]), [2, 2]);
+        assert_eq!(count(&["GUEST".to_owned()]), [1, 2, 1]);
     }
 }

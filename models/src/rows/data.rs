@@ -247,11 +247,11 @@ impl<'a> ColumnReader<'a> {
                     }
                 }
             }
-            ColumnKind::Category { levels } => {
+            ColumnKind::Category { levels } | ColumnKind::Codes { levels } => {
                 let other = u32::try_from(levels.len()).unwrap_or(u32::MAX);
                 let has_ranges = levels.iter().any(|level| range(level).is_some());
                 let numbers = has_ranges.then(|| table.numbers(position).ok()).flatten();
-                ColumnReading::Levels { levels: LevelIndex::new(levels), other, numbers }
+                ColumnReading::Levels { levels: LevelIndex::of_kind(&column.kind), other, numbers }
             }
             ColumnKind::Role(role) => ColumnReading::Role(read_role(table, &column.name, role)?),
             ColumnKind::Weekday => ColumnReading::Weekday(table.dates(position)?),
@@ -382,11 +382,15 @@ impl<'a> ColumnReader<'a> {
                 (value, *range, *missing)
             }
             ColumnReading::Levels { levels, other, numbers } => {
-                let cell = match numbers.map(|numbers| numbers.get(row)) {
-                    Some(CellValue::Number(value)) => Cell::Number(value),
-                    _ => self.table.cell(row, self.position),
+                let (cell, level) = match numbers.map(|numbers| numbers.get(row)) {
+                    Some(CellValue::Number(value)) => {
+                        (Cell::Number(value), levels.find(Cell::Number(value)))
+                    }
+                    _ => (
+                        self.table.cell(row, self.position),
+                        levels.find_in(self.table, row, self.position),
+                    ),
                 };
-                let level = levels.find(cell);
                 if level.is_some() {
                     return Some((None, level));
                 }
@@ -395,8 +399,8 @@ impl<'a> ColumnReader<'a> {
                     Cell::Text(text) if !is_missing(text) => {
                         self.lose(Lost::Unknown, row, is_first.then(|| text.to_owned()));
                     }
-                    Cell::Number(value) => {
-                        let text = is_first.then(|| canonical(&value.to_string()));
+                    Cell::Number(_) => {
+                        let text = is_first.then(|| self.table.spell(row, self.position));
                         self.lose(Lost::Unknown, row, text);
                     }
                     _ => self.lose(Lost::Missing, row, None),
@@ -777,7 +781,9 @@ pub(super) fn nothing(kind: &ColumnKind) -> CellReading {
         ColumnKind::Role(ColumnRole::Weight(_)) => (Some(1.0), None),
         ColumnKind::Role(role) => (role.has_values().then_some(f64::NAN), None),
         ColumnKind::Weekday => (None, Some(NO_DAY)),
-        ColumnKind::Category { levels } | ColumnKind::Month { levels } => {
+        ColumnKind::Category { levels }
+        | ColumnKind::Codes { levels }
+        | ColumnKind::Month { levels } => {
             (None, Some(u32::try_from(levels.len()).unwrap_or(u32::MAX)))
         }
     }

@@ -198,7 +198,7 @@ fn list_remarks(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> 
     notes.extend(summary.first_fault.as_ref().map(|first| left_out(all - counted, all, first)));
     let mut remarks: Vec<Remark> = notes.into_iter().map(Remark::warning).collect();
     remarks.extend(doubt_reaches(schema, summary.reaches.clone()));
-    remarks.extend(warn_of_merged_levels(workload.named_values()));
+    remarks.extend(warn_of_merged_levels(workload));
     if WorkloadKind::from(workload) != WorkloadKind::Stats {
         remarks.extend(doubt_labels(schema, summary.classes));
     }

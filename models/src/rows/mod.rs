@@ -6,6 +6,7 @@
 pub(crate) mod blocks;
 pub(crate) mod customers;
 pub(crate) mod data;
+pub(crate) mod expected;
 pub mod fit;
 pub mod positive;
 pub(crate) mod role_column;

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_protocols::internal::{Clock, ColumnTraits, round_range};
+use quorate_protocols::internal::{Clock, ColumnTraits, Sign, round_range};
 use quorate_protocols::text::quote;
 use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, MAX_LEVELS, Missing, Quantity, Schema,
@@ -17,7 +17,7 @@ use super::inference::identifiers::IdentifierKind;
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::rows::units::FEW_LEVELS;
-use crate::table::{TimePart, folded, meaning, name_key, natural_order};
+use crate::table::{TimePart, folded, identify_level, meaning, name_key, natural_order};
 use crate::words::key;
 
 /// Levels up to which a category of a party may be one of the others in other words, such as `M`
@@ -65,7 +65,11 @@ impl CommonColumn<'_> {
     fn join_traits(&self) -> ColumnTraits {
         let all_traits = || self.own.iter().map(|party| party.traits);
         let first_clock = all_traits().next().and_then(|traits| traits.clock);
+        let first_sign = all_traits().next().and_then(|traits| traits.find_sign());
         ColumnTraits {
+            usual_sign: first_sign
+                .filter(|_| all_traits().all(|own| own.find_sign() == first_sign)),
+            gaps: self.find_most_gaps(),
             starts_at_0: all_traits().all(|traits| traits.starts_at_0),
             ends_at_0: all_traits().all(|traits| traits.ends_at_0),
             typical: self.find_typical_size(),
@@ -78,6 +82,16 @@ impl CommonColumn<'_> {
         let mut sizes = Vec::from_iter(self.own.iter().filter_map(|party| party.traits.typical));
         sizes.sort_by(f64::total_cmp);
         sizes.get(sizes.len() / 2).copied().filter(|_| 2 * sizes.len() >= self.own.len())
+    }
+
+    /// Returns the largest share of gaps at any party, if all of them state theirs.
+    fn find_most_gaps(&self) -> Option<f64> {
+        let is_complete = |own: &PartyColumn<'_>| matches!(own.kind, ColumnKind::Numeric { .. });
+        if self.own.iter().all(is_complete) {
+            return None;
+        }
+        let shares = self.own.iter().map(|own| own.traits.gaps.or(is_complete(own).then_some(0.0)));
+        shares.collect::<Option<Vec<f64>>>()?.into_iter().reduce(f64::max)
     }
 
     /// Returns whether inference derived this column from timestamps.
@@ -142,6 +156,7 @@ impl SchemaDocument {
             }
             if unit < 0.0 {
                 std::mem::swap(&mut traits.starts_at_0, &mut traits.ends_at_0);
+                traits.usual_sign = traits.usual_sign.map(Sign::reverse);
             }
             (column, traits)
         };
@@ -475,10 +490,11 @@ impl SchemaJoin<'_> {
         // Each level with the number of parties that list it, and its place in the first one's
         // list.
         let mut all: BTreeMap<String, (&String, usize, usize)> = BTreeMap::new();
-        let listed_apart = find_listed_apart(own.iter().map(|(_, levels)| levels.iter()), meaning);
+        let listed_apart =
+            find_listed_apart(own.iter().map(|(_, levels)| levels.iter()), identify_level);
         for (_, levels) in &own {
             for (place, level) in levels.iter().enumerate() {
-                let key = Some(meaning(level)).filter(|key| !listed_apart.contains(key));
+                let key = Some(identify_level(level)).filter(|key| !listed_apart.contains(key));
                 all.entry(key.unwrap_or_else(|| level.clone())).or_insert((level, 0, place)).1 += 1;
             }
         }
@@ -624,7 +640,7 @@ fn find_listed_apart<'a>(
 
 /// Levels without what people write differently.
 pub(super) fn keys(levels: &[String]) -> BTreeSet<String> {
-    levels.iter().map(|level| meaning(level)).collect()
+    levels.iter().map(|level| identify_level(level)).collect()
 }
 
 const fn is_category(kind: &ColumnKind) -> bool {

@@ -5,7 +5,7 @@
 //! Other parties read the file. A [trait](ColumnTraits) therefore rests on at least
 //! [`SENT_LEVEL_ROWS`] rows, and ranges are round.
 
-use quorate_protocols::internal::{Clock, ColumnTraits};
+use quorate_protocols::internal::{Clock, ColumnTraits, Sign};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS};
 
 use super::inference::infer::{
@@ -15,7 +15,7 @@ use super::inference::infer::{
 use super::{PartySchema, SchemaDocument};
 use crate::error::LearnError;
 use crate::remark::{InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind};
-use crate::table::{DeclaredType, Table, number};
+use crate::table::{DeclaredType, Table, TimePart, number};
 
 /// Distinct numbers up to which a target always has classes.
 const FEW_CLASSES: usize = 10;
@@ -111,7 +111,11 @@ pub fn infer_schema_file(
         }
         document.traits.insert(column.name.clone(), traits);
     }
-    Ok((SchemaDocument { file, ..document }, report))
+    let is_quantity = |column: &&Column| column.kind.levels().is_empty();
+    let quantities = file.columns.iter().filter(is_quantity).map(|column| column.name.as_str());
+    let positions = Vec::from_iter(quantities.filter_map(|name| table.source_position(name).ok()));
+    let formats = table.find_formats(&positions);
+    Ok((SchemaDocument { file, formats, ..document }, report))
 }
 
 fn infer_regression(
@@ -164,14 +168,20 @@ fn find_traits(table: &Table, column: &Column) -> Result<ColumnTraits, LearnErro
         return Ok(ColumnTraits { clock, ..ColumnTraits::default() });
     }
     let is_number = matches!(column.kind, ColumnKind::Numeric { .. } | ColumnKind::Measure { .. });
-    if !is_number || part.is_some() {
+    if part.is_some_and(|part| part != TimePart::Seconds) {
         return Ok(ColumnTraits::default());
+    }
+    let is_complete = matches!(column.kind, ColumnKind::Numeric { .. });
+    let gaps = (!is_complete).then(|| round_gaps(table.evidence(position).missing, table.rows()));
+    if !is_number || part.is_some() {
+        return Ok(ColumnTraits { gaps, ..ColumnTraits::default() });
     }
     let mut values = list_numbers(table, &table.numbers(position)?);
     let starts_at_0 = is_hardly_negative(&values);
     let opposites = Vec::from_iter(values.iter().map(|value| -value));
     let ends_at_0 = !starts_at_0 && is_hardly_negative(&opposites);
     values.retain(|value| *value != 0.0);
+    let usual_sign = find_usual_sign(&values);
     values.iter_mut().for_each(|value| *value = value.abs());
     // A median that chance can move far would pass for another unit.
     let is_firm = bound_median(&mut values).is_some_and(|[low, high]| high <= MOST_SPREAD * low);
@@ -180,7 +190,24 @@ fn find_traits(table: &Table, column: &Column) -> Result<ColumnTraits, LearnErro
         let median = values.select_nth_unstable_by(middle, f64::total_cmp).1;
         format!("{median:.0e}").parse().ok().filter(|size: &f64| size.is_normal())
     });
-    Ok(ColumnTraits { starts_at_0, ends_at_0, typical: typical.flatten(), clock: None })
+    let typical = typical.flatten();
+    Ok(ColumnTraits { starts_at_0, ends_at_0, typical, clock: None, usual_sign, gaps })
+}
+
+/// Returns the share of the missing values, rounded up to a tenth. A few in a large table are not disclosed.
+fn round_gaps(missing: usize, rows: usize) -> f64 {
+    if missing < SENT_LEVEL_ROWS && 20 * missing <= rows {
+        return 0.0;
+    }
+    (10 * missing).div_ceil(rows) as f64 / 10.0
+}
+
+/// Returns the sign of four in five numbers, none of which is 0.
+fn find_usual_sign(values: &[f64]) -> Option<Sign> {
+    let positive = values.iter().filter(|value| **value > 0.0).count();
+    let counts = [(Sign::Positive, positive), (Sign::Negative, values.len() - positive)];
+    let is_usual = |count: usize| count >= LEAST_VALUES && 5 * count >= 4 * values.len();
+    counts.into_iter().find(|(_, count)| is_usual(*count)).map(|(sign, _)| sign)
 }
 
 /// Returns the values that lie three standard errors below and above the median, unless there are few.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use quorate_protocols::internal::{Clock, ColumnTraits, centre_range, find_ends, power_above};
 use quorate_protocols::workload::{
-    Column, ColumnKind, ColumnRole, MAX_LEVELS, Quantity, RealTarget, Schema, Workload,
+    Column, ColumnKind, ColumnPart, ColumnRole, MAX_LEVELS, Quantity, RealTarget, Schema, Workload,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -15,10 +15,14 @@ use super::agreement::OPEN;
 use super::keys::SchemaKeys;
 use super::{PartySchema, lacks_levels, read_text};
 use crate::error::LearnError;
+use crate::rows::expected::{Expectations, list_expected};
 use crate::rows::roles::{find_aimed_role, keeps_weight};
 use crate::table::keys::KeyRule;
 use crate::table::sketch::RowSelection;
-use crate::table::{Cell, LevelIndex, ReadOptions, TimeZone, meaning, name_key, range};
+use crate::table::{
+    Cell, Formats, LevelIndex, OwnColumns, OwnTable, ReadOptions, TimePart, TimeZone,
+    identify_level, name_key, range,
+};
 use crate::words::key;
 
 /// The factor by which a sealed job's range may be wider than the owner's.
@@ -43,6 +47,15 @@ pub struct SchemaDocument {
     pub(crate) customer: Option<String>,
     /// Whether the owner confirms that nearly all labels may be positive.
     pub(crate) mostly_positive: bool,
+    /// The keys of `customer` that stand for nobody.
+    #[doc(hidden)]
+    pub placeholders: Vec<String>,
+    /// Whether the owner confirms that a frequent key is one customer.
+    #[doc(hidden)]
+    pub large_customers: bool,
+    /// How the owner's table writes numbers and dates.
+    #[doc(hidden)]
+    pub formats: Formats,
 }
 
 impl From<PartySchema> for SchemaDocument {
@@ -80,9 +93,10 @@ impl SchemaDocument {
         Ok(document)
     }
 
-    /// Returns `options` with the declared time zones, which apply once the table has the job's names.
+    /// Returns `options` with the declared formats and time zones. The zones apply once the table has the job's names.
     #[must_use]
-    pub fn declare_zones(&self, mut options: ReadOptions) -> ReadOptions {
+    pub fn declare_formats(&self, mut options: ReadOptions) -> ReadOptions {
+        self.formats.complete(&mut options);
         self.zones.iter().for_each(|(name, zone)| options.declare_zone(name, *zone));
         options
     }
@@ -95,10 +109,46 @@ impl SchemaDocument {
         let columns = self.file.adapt_columns().map(|(own, _)| own.to_owned());
         let others = target.iter().chain(identifiers).chain(&self.customer).cloned();
         options.own_names = columns.chain(others).collect();
+        options.own_quantities = self.list_quantities();
         options.customer = self.find_customer();
+        options.placeholders.clone_from(&self.placeholders);
         let names = Vec::from_iter(self.customer.iter().chain(&options.customer).cloned());
         let rule = if names.is_empty() { options.key_rule } else { KeyRule::Current };
         options.keeping(&names).matching(rule)
+    }
+
+    /// Returns the keys of the columns that are read as numbers or dates, under the job's names.
+    fn list_quantities(&self) -> BTreeSet<String> {
+        let columns = self.file.adapt_columns().map(|(_, column)| column);
+        let names = columns
+            .filter(|own| !matches!(own.kind, ColumnKind::Category { .. }))
+            .map(|own| own.name);
+        let target = self.file.adapted().target.filter(|_| self.target_range.is_some());
+        let list_keys = |name: String| {
+            [TimePart::split(&name).map(|(source, _)| name_key(source)), Some(name_key(&name))]
+        };
+        names.chain(target).flat_map(list_keys).flatten().collect()
+    }
+
+    /// Returns what a scorer can expect of the inputs, by the job's names.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn list_expected(&self) -> Expectations {
+        list_expected(self.adapt_inputs().into_iter().map(|(column, traits)| (column.name, traits)))
+    }
+
+    /// Returns this file, completed by the lines that an adapted model has kept.
+    pub(crate) fn complete(mut self, kept: &OwnTable) -> Self {
+        let mut columns = self.file.own();
+        columns.complete(&kept.columns);
+        OwnColumns { rename: self.file.rename, values: self.file.values, units: self.file.units } =
+            columns;
+        for (column, zone) in &kept.zones {
+            if self.zones.keys().all(|own| name_key(own) != name_key(column)) {
+                self.zones.insert(column.clone(), *zone);
+            }
+        }
+        Self { formats: self.formats.or(kept.formats), ..self }
     }
 
     /// Returns the range of a job's target, if the target is a number.
@@ -229,11 +279,22 @@ impl SchemaDocument {
         if let Some(customer) = &self.customer {
             file["customer"] = json!(customer);
         }
+        if !self.placeholders.is_empty() {
+            file["placeholders"] = json!(self.placeholders);
+        }
+        if self.large_customers {
+            file["large_customers"] = json!(true);
+        }
+        for (key, format) in self.formats.list() {
+            file[key] = json!(format);
+        }
         for (at, column) in self.file.columns.iter().enumerate() {
             let Some(traits) = self.traits.get(&column.name) else { continue };
             let written = &mut file["columns"][at];
             traits.typical.into_iter().for_each(|size| written["typical"] = json!(size));
             traits.clock.into_iter().for_each(|clock| written["clock"] = json!(name_clock(clock)));
+            traits.find_sign().into_iter().for_each(|sign| written["sign"] = json!(sign));
+            traits.gaps.into_iter().for_each(|share| written["gaps"] = json!(share));
         }
         file
     }
@@ -261,6 +322,15 @@ impl SchemaDocument {
         if let Some(customer) = &self.customer {
             let _ = writeln!(text, "customer = {}", write(customer));
         }
+        if !self.placeholders.is_empty() {
+            let _ = writeln!(text, "placeholders = {}", write(&self.placeholders));
+        }
+        if self.large_customers {
+            text += "large_customers = true\n";
+        }
+        for (key, format) in self.formats.list() {
+            let _ = writeln!(text, "{key} = {}", write(&format));
+        }
         text += "columns = [\n";
         for Column { name, kind } in &file.columns {
             let traits = self.traits.get(name).copied().unwrap_or_default();
@@ -272,6 +342,12 @@ impl SchemaDocument {
             if let Some(clock) = traits.clock {
                 let _ = write!(text, ", clock = \"{}\"", name_clock(clock));
             }
+            if let Some(sign) = traits.usual_sign.filter(|_| needs_sign(kind, traits)) {
+                let _ = write!(text, ", sign = \"{}\"", sign.name());
+            }
+            if let Some(share) = traits.gaps {
+                let _ = write!(text, ", gaps = {}", write_number(share));
+            }
             text += " },\n";
         }
         text += "]\n";
@@ -280,6 +356,12 @@ impl SchemaDocument {
         }
         text
     }
+}
+
+/// Returns whether the written range of a column has both signs.
+fn needs_sign(kind: &ColumnKind, traits: ColumnTraits) -> bool {
+    let Some(ColumnPart::Number { offset, scale_log2 }) = kind.parts().next() else { return false };
+    find_ends((offset, scale_log2), traits).is_none_or(|[min, max]| min < 0.0 && max > 0.0)
 }
 
 const fn name_clock(clock: Clock) -> &'static str {
@@ -304,7 +386,7 @@ fn write_number(number: f64) -> String {
 
 /// Returns whether a job reads a column as its owner does, so that it neither lumps rows together nor cuts where it wants.
 pub(super) fn keeps_values_apart(job: &ColumnKind, own: &ColumnKind) -> bool {
-    use ColumnKind::{Category, Measure, Month, Numeric, Weekday};
+    use ColumnKind::{Category, Codes, Measure, Month, Numeric, Weekday};
     let read_range = |kind: &ColumnKind| match *kind {
         Numeric { offset, scale_log2 } => Some((Quantity::Number, offset, scale_log2)),
         Measure { of, offset, scale_log2, .. } => Some((of, offset, scale_log2)),
@@ -317,13 +399,14 @@ pub(super) fn keeps_values_apart(job: &ColumnKind, own: &ColumnKind) -> bool {
         return job.0 == own.0 && (job.1 - own.1).abs() + own_half <= half && is_narrow;
     }
     match (job, own) {
-        (Category { levels }, Category { levels: own })
+        (Category { levels } | Codes { levels }, Category { levels: own })
         | (Month { levels }, Month { levels: own }) => {
-            let index = LevelIndex::new(levels);
+            let index = LevelIndex::of_kind(job);
             let reached: BTreeSet<u32> =
                 own.iter().filter_map(|level| index.find(Cell::Text(level))).collect();
-            let list_meanings =
-                |levels: &[String]| BTreeSet::from_iter(levels.iter().map(|level| meaning(level)));
+            let list_meanings = |levels: &[String]| {
+                BTreeSet::from_iter(levels.iter().map(|level| identify_level(level)))
+            };
             // A spelling that only one party uses would single out its rows.
             let count_twins = |levels: &[String]| levels.len() - list_meanings(levels).len();
             if count_twins(levels) > count_twins(own) {
@@ -335,7 +418,7 @@ pub(super) fn keeps_values_apart(job: &ColumnKind, own: &ColumnKind) -> bool {
             (4 * reached.len() >= 3 * own.len() || is_full)
                 && levels
                     .iter()
-                    .all(|level| range(level).is_none() || own.contains(&meaning(level)))
+                    .all(|level| range(level).is_none() || own.contains(&identify_level(level)))
         }
         _ => *job == Weekday && *own == Weekday,
     }

@@ -97,7 +97,7 @@ fn times_without_a_zone_are_doubted_until_their_zone_is_declared() {
     // Winter, summer, an hour that occurs twice, and a time with its own zone.
     let rows = "Zeit\n2026-01-05 00:30\n2026-07-06 12:00\n2026-10-25 02:30\n2026-07-06 12:00Z\n";
     let own = read(&declared);
-    let options = own.declare_zones(ReadOptions::default());
+    let options = own.declare_formats(ReadOptions::default());
     let mut table = Table::parse_with(rows.as_bytes(), &options).unwrap();
     table.adapt(&own.file.own()).unwrap();
     let data =

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use super::agreement::OPEN;
 use super::{PartySchema, SchemaDocument};
 use crate::rows::positive::choose_positive;
-use crate::table::{LevelIndex, Table, TimeZone, name_key};
+use crate::table::{DateOrder, Decimal, Formats, LevelIndex, Table, TimeZone, as_word, name_key};
 use crate::words::swap_line;
 
 /// Share of positive labels above which a party stops.
@@ -44,6 +44,21 @@ pub(crate) struct SchemaKeys {
     /// customer.
     #[serde(default)]
     customer: Option<String>,
+    /// Keys in that column which stand for no customer, such as the card number of all guests. Epsilon covers each of their
+    /// rows by itself. Default: `[]`.
+    #[serde(default)]
+    placeholders: Vec<String>,
+    /// Confirms that a key with a large share of the rows is one customer. Default: `false`.
+    #[serde(default)]
+    large_customers: bool,
+    /// Your decimal mark, by which `1.234` is read: `"point"` or `"comma"`. `--decimal` overrides it.
+    #[serde(default, deserialize_with = "as_word::deserialize")]
+    #[schema(value_type = Option<String>)]
+    decimal: Option<Decimal>,
+    /// Your order of dates such as `01/02/2026`: `"day-first"` or `"month-first"`. `--dates` overrides it.
+    #[serde(default, deserialize_with = "as_word::deserialize")]
+    #[schema(value_type = Option<String>)]
+    dates: Option<DateOrder>,
     /// Feature columns. A file that only maps the table of a payments job needs none.
     #[serde(default)]
     #[schema(value_type = Vec<Column>)]
@@ -145,11 +160,24 @@ impl From<SchemaKeys> for SchemaDocument {
         };
         let unit_names =
             units().filter_map(|(column, unit)| Some((column, unit.name.clone()?))).collect();
-        let SchemaKeys { customer, mostly_positive, zones, .. } = keys;
+        let formats = Formats { decimal: keys.decimal, dates: keys.dates };
+        let SchemaKeys { customer, placeholders, large_customers, mostly_positive, zones, .. } =
+            keys;
         if let Some(customer) = &customer {
             file.columns.retain(|column| name_key(&column.name) != name_key(customer));
         }
-        Self { file, target_range, unit_names, zones, traits, customer, mostly_positive }
+        Self {
+            file,
+            target_range,
+            unit_names,
+            zones,
+            traits,
+            customer,
+            placeholders,
+            large_customers,
+            mostly_positive,
+            formats,
+        }
     }
 }
 

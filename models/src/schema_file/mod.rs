@@ -32,7 +32,7 @@ use crate::schema_file::inference::infer::{
     Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
 };
 use crate::table::{
-    OwnColumns, ReadOptions, Reading, Table, TimePart, meaning, name_key, one_line,
+    OwnColumns, ReadOptions, Reading, Table, TimePart, identify_level, name_key, one_line,
 };
 pub use agreement::{SchemaCheck, agree_on};
 pub use document::SchemaDocument;
@@ -131,7 +131,7 @@ impl SchemaKeys {
             unfit(&why.join("\n"))
         })?;
         let written: toml::Table = toml::from_str(text).unwrap_or_default();
-        if ["columns", "rename", "values", "units", "zones"]
+        if ["columns", "rename", "values", "units", "zones", "decimal", "dates"]
             .iter()
             .any(|key| written.contains_key(*key))
         {
@@ -162,7 +162,7 @@ impl PartySchema {
         identifiers: &[String],
         hints: &Hints,
     ) -> ReadOptions {
-        // Read as numbers, `1.1` and `1.10` would merge unnoticed.
+        // Read as numbers, `1` and `01` would merge unnoticed.
         let options = options.keeping(&hints.categorical);
         if identifiers.is_empty() {
             return options.keeping(&Vec::from_iter(target.map(str::to_owned)));
@@ -275,9 +275,10 @@ impl PartySchema {
         let values = self.values.iter().find(|(column, _)| name_key(column) == key);
         let values = values.into_iter().flat_map(|(_, values)| values);
         let values: BTreeMap<String, &String> =
-            values.map(|(own, job)| (meaning(own), job)).collect();
+            values.map(|(own, job)| (identify_level(own), job)).collect();
         let mut seen = BTreeSet::new();
-        let texts = texts.iter().map(|text| values.get(&meaning(text)).map_or(text, |job| *job));
+        let texts =
+            texts.iter().map(|text| values.get(&identify_level(text)).map_or(text, |job| *job));
         texts.filter(|text| seen.insert(*text)).cloned().collect()
     }
 
@@ -312,7 +313,7 @@ impl PartySchema {
                 return None;
             }
             let kind = match &column.kind {
-                ColumnKind::Category { levels } => {
+                ColumnKind::Category { levels } | ColumnKind::Codes { levels } => {
                     let mut levels = self.in_job(&name, levels);
                     levels.sort();
                     ColumnKind::Category { levels }

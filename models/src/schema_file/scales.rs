@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_protocols::internal::{Clock, power_above};
+use quorate_protocols::internal::{Clock, Sign, power_above};
 use quorate_protocols::workload::ColumnKind;
 
 use super::agreement::{CommonColumn, OPEN, PartyColumn, SchemaJoin, find_commonest};
@@ -12,7 +12,9 @@ use crate::words::{figure, key};
 
 /// Ratio of typical values from which units may differ. Rounded to one digit, a ratio of 10 can become 5.
 const TYPICAL_RATIO: f64 = 5.0;
-/// The same for ranges, which are powers of two. They follow the tails, so they serve only files without typical values.
+/// Ratio of typical values from which a file needs a `units` line.
+const CONFLICTING_RATIO: f64 = 30.0;
+/// Ratio of ranges, which are powers of two, from which units may differ. They follow the tails, so they serve only files without typical values.
 const RANGE_RATIO: f64 = 8.0;
 
 impl SchemaJoin<'_> {
@@ -35,7 +37,7 @@ impl SchemaJoin<'_> {
         Some(usual.clone())
     }
 
-    /// Warns of each party whose numbers are so much larger or smaller than the others' that its unit may differ.
+    /// Reports each party whose numbers are so much larger or smaller than the others' that its unit may differ.
     pub(super) fn compare_sizes(&mut self, column: &CommonColumn<'_>) {
         let typical = column.own.iter().filter_map(|own| Some((own.party, own.traits.typical?)));
         let ranges = column.own.iter().filter_map(|own| Some((own.party, find_reach(own.kind)?)));
@@ -43,7 +45,8 @@ impl SchemaJoin<'_> {
         // A file with typical values omits those of sparse columns, whose ranges are chance.
         let has_terse = column.own.iter().any(|own| !self.states_typical[own.party]);
         let has_enough = typical.len() * 2 > ranges.len() && typical.len() > 1;
-        let (sizes, least, verb) = match has_enough || !has_terse {
+        let are_typical = has_enough || !has_terse;
+        let (sizes, least, verb) = match are_typical {
             true => (typical, TYPICAL_RATIO, "are typically"),
             false => (ranges, RANGE_RATIO, "reach"),
         };
@@ -52,7 +55,8 @@ impl SchemaJoin<'_> {
         let Some(&usual) = sorted.get(sorted.len().saturating_sub(1) / 2) else { return };
         for (party, size) in sizes {
             let is_settled = self.files[party].1.file.unit(column.name).is_some();
-            if is_settled || (size / usual).max(usual / size) < least * (1.0 - 1e-9) {
+            let ratio = (size / usual).max(usual / size) * (1.0 + 1e-9);
+            if is_settled || ratio < least {
                 continue;
             }
             let unit = format!("1e{}", (usual / size).log10().round()).parse().unwrap_or(1.0);
@@ -63,21 +67,27 @@ impl SchemaJoin<'_> {
             );
             let line =
                 format!("units.{} = {unit}  # or 1, if it is the same unit", key(column.name));
-            self.doubt(RemarkKind::OtherUnit, column.name, party, &what, &line);
+            if are_typical && ratio >= CONFLICTING_RATIO {
+                self.conflict(column.name, &[party], what, line);
+            } else {
+                self.doubt(RemarkKind::OtherUnit, column.name, party, &what, &line);
+            }
         }
     }
 
-    /// Warns of the parties whose numbers are negative while the others' are positive, or the other way round.
+    /// Reports the parties whose numbers are negative while the others' are positive, or the other way round.
     ///
-    /// A few negative numbers more or less are chance, so columns with both signs do not count.
+    /// A few negative numbers more or less are chance, so a column counts only if most of its numbers have one sign.
     pub(super) fn compare_signs(&mut self, column: &CommonColumn<'_>) {
         let is_open = |party: &&PartyColumn<'_>| {
             party.traits.typical.is_some()
                 && self.files[party.party].1.file.unit(column.name).is_none()
         };
         let open = || column.own.iter().filter(is_open);
-        let positive = Vec::from_iter(open().filter(|party| party.traits.starts_at_0));
-        let negative = Vec::from_iter(open().filter(|party| party.traits.ends_at_0));
+        let positive =
+            Vec::from_iter(open().filter(|own| own.traits.find_sign() == Some(Sign::Positive)));
+        let negative =
+            Vec::from_iter(open().filter(|own| own.traits.find_sign() == Some(Sign::Negative)));
         let (odd, what) = match negative.len() <= positive.len() {
             true => {
                 (negative, "its numbers are negative in this file, but positive in other files")
@@ -89,7 +99,7 @@ impl SchemaJoin<'_> {
         let line = format!("units.{} = -1  # or 1, if the signs mean the same", key(column.name));
         for own in odd {
             let what = format!("{what}, so its sign may be reversed");
-            self.doubt(RemarkKind::OtherUnit, column.name, own.party, &what, &line);
+            self.conflict(column.name, &[own.party], what, line.clone());
         }
     }
 

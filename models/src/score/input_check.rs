@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use quorate_protocols::workload::{Column, ColumnKind, ColumnPart, Quantity, Schema};
 
+use super::misreading::{Misreading, TRAINING, count_new_gaps, judge_loss, judge_numbers};
 use super::scoring::OTHERWISE;
 use crate::error::LearnError;
-use crate::remark::{Remark, into_texts};
+use crate::remark::Remark;
 use crate::rows::data::{ColumnReader, UnusableValues};
-use crate::rows::units::{Reach, doubt_reaches, is_mostly_lost};
+use crate::rows::expected::Expectations;
+use crate::rows::units::{LEAST_ROWS, MOST_LOST, Reach, doubt_reaches, is_mostly_lost};
 use crate::schema_file::SchemaDocument;
 use crate::table::Table;
-use crate::table::words::warn_of_merged_levels;
+use crate::table::words::find_merged_levels;
 
 /// Rows among which a column is constant by chance in under 5 % of the files, if 1 % of its values differ from the rest.
 const CONSTANT_ROWS: usize = 300;
@@ -21,14 +23,18 @@ const CONSTANT_ROWS: usize = 300;
 pub struct InputCheck {
     /// The values that the model has no place for, column by column.
     pub losses: Vec<UnusableValues>,
-    /// For each column, its unreadable cells, and its empty ones if it had no gaps in the training.
+    /// For each column, its unreadable cells, or its gaps beyond those of the training.
     pub broken_cells: BTreeMap<String, usize>,
+    /// The columns that stop a scorer by default.
+    pub misreadings: Vec<Misreading>,
     /// All findings in words, except the unusable rows.
     pub warnings: Vec<String>,
     /// The columns whose unit may be another one.
     pub doubts: Vec<Remark>,
     /// The share of the rows that cannot be scored, and a sentence about them. Rows that only a partner lacks do not count.
     pub unusable_rows: Option<(f64, String)>,
+    /// The rows among which those were counted.
+    pub(crate) rows: usize,
 }
 
 impl InputCheck {
@@ -44,9 +50,10 @@ impl InputCheck {
         warnings.extend(lost.map(|loss| format!("column {}: {OTHERWISE}", loss.column)));
         let doubts = doubt_reaches(schema, reaches);
         warnings.extend(doubts.iter().map(|doubt| doubt.text.clone()));
-        let levels =
-            schema.columns.iter().map(|column| (column.name.as_str(), column.kind.levels()));
-        warnings.extend(into_texts(warn_of_merged_levels(levels)));
+        let merged = schema.columns.iter().filter_map(|Column { name, kind }| {
+            find_merged_levels(name, kind.levels(), matches!(kind, ColumnKind::Codes { .. }))
+        });
+        warnings.extend(merged.map(|remark| remark.text));
         warnings.extend(warn_of_constants(table, &schema.columns));
         Self { losses, warnings, doubts, ..Self::default() }
     }
@@ -81,24 +88,71 @@ impl InputCheck {
         Ok(check)
     }
 
-    /// Adds the columns whose signs contradict the owner's `schema`. Returns whether there are any.
-    pub fn check_signs(&mut self, table: &Table, schema: &SchemaDocument) -> bool {
-        let negative = schema.count_negative(table);
-        let is_doubtful = !negative.is_empty();
-        if is_doubtful {
-            let new =
-                schema.doubt_signs(table).into_iter().filter(|text| !self.warnings.contains(text));
-            self.warnings.extend(Vec::from_iter(new));
-        }
-        self.losses.extend(negative);
-        is_doubtful
+    /// Starts the check of rows that a job has read with these `losses`.
+    #[must_use]
+    pub fn of_losses(losses: Vec<UnusableValues>) -> Self {
+        Self { losses, ..Self::default() }
     }
 
-    /// Counts the gaps of the `complete` columns as broken cells. A column's gaps include its unreadable cells.
-    pub(crate) fn count_gaps(&mut self, complete: &[&str]) {
-        for loss in self.losses.iter().filter(|loss| complete.contains(&loss.column.as_str())) {
-            self.broken_cells.insert(loss.column.clone(), loss.missing);
+    /// Compares a model's `columns` with what it `expects`, and where it stores nothing, with the owner's `schema`.
+    pub fn compare(
+        &mut self,
+        table: &Table,
+        columns: &[Column],
+        expects: &Expectations,
+        schema: &SchemaDocument,
+    ) {
+        let declared = schema.list_expected();
+        let losses = BTreeMap::from_iter(self.losses.iter().map(|loss| (&loss.column, loss)));
+        for column in columns.iter().filter(|column| column.role().is_none()) {
+            let find = |all: &Expectations| all.get(&column.name).copied().unwrap_or_default();
+            let mut expected = find(expects).or(find(&declared));
+            if matches!(column.kind, ColumnKind::Numeric { .. }) {
+                expected.gaps.get_or_insert(0.0);
+            }
+            let of_numbers = judge_numbers(table, column, (expected, TRAINING));
+            self.warnings.extend(of_numbers.as_ref().map(|found| found.text.clone()));
+            self.misreadings.extend(of_numbers);
+            let Some(loss) = losses.get(&column.name) else { continue };
+            let broken = self.broken_cells.entry(column.name.clone()).or_default();
+            // A column's gaps include its unreadable cells.
+            *broken = count_new_gaps(loss.missing, loss.rows, expected).max(*broken);
+            self.misreadings.extend(judge_loss(column, loss, *broken));
         }
+        self.losses.extend(schema.count_negative(table));
+    }
+
+    /// Fails if the table is beyond a limit. `find_limit` returns the owner's limit of a column, or with `None` that of the rows
+    /// without a score. Where there is none, only a [`Misreading`] of many rows fails.
+    ///
+    /// # Errors
+    /// [`LearnError::Data`] with the first finding, its remedy, and the limit that would allow it.
+    pub fn enforce(
+        &self,
+        find_limit: impl Fn(Option<&str>) -> Option<f64>,
+    ) -> Result<(), LearnError> {
+        let find_default = |rows: usize| if rows >= LEAST_ROWS { MOST_LOST } else { 1.0 };
+        let refuse = |column: &str, share: f64, what: &str| {
+            let allowed = format!("{column}={:.2}", round_up(share));
+            Err(LearnError::Data(format!(
+                "{what}, or continue anyway (--max-unusable-share {allowed:?})"
+            )))
+        };
+        for Misreading { column, rows, share, text } in &self.misreadings {
+            if *share > find_limit(Some(column)).unwrap_or_else(|| find_default(*rows)) {
+                return refuse(column, *share, text);
+            }
+        }
+        for loss in &self.losses {
+            let broken = self.broken_cells.get(&loss.column).copied().unwrap_or(0);
+            let gaps = broken as f64 / loss.rows.max(1) as f64;
+            let share = loss.share() + gaps;
+            if find_limit(Some(&loss.column)).is_some_and(|most| share > most) {
+                let remedy = if gaps > loss.share() { "Correct the export" } else { OTHERWISE };
+                return refuse(&loss.column, share, &format!("{loss}. {remedy}"));
+            }
+        }
+        self.limit_unusable_rows(find_limit(None).unwrap_or_else(|| find_default(self.rows)))
     }
 
     /// Notes that `count` of so many `rows` cannot be scored, and why the `first` cannot.
@@ -106,6 +160,7 @@ impl InputCheck {
         let describe = |why| {
             format!("{count} of {rows} rows cannot be read, and get no score. The first: {why}")
         };
+        self.rows = rows;
         self.unusable_rows = first.map(|why| (count as f64 / rows as f64, describe(why)));
     }
 
@@ -118,10 +173,14 @@ impl InputCheck {
             None => Ok(()),
             Some((share, what)) => Err(LearnError::Data(format!(
                 "{what}. Correct the export, or continue anyway (--max-unusable-share {:.2})",
-                (share * 100.0).ceil() / 100.0
+                round_up(*share)
             ))),
         }
     }
+}
+
+fn round_up(share: f64) -> f64 {
+    (share * 100.0).ceil() / 100.0
 }
 
 /// Returns a warning about the numeric columns that have one value in all rows.

@@ -4,6 +4,7 @@
 //! [`threshold`].
 
 pub(crate) mod input_check;
+pub(crate) mod misreading;
 pub(crate) mod scored_table;
 pub mod scoring;
 pub mod threshold;

@@ -3,6 +3,7 @@
 use quorate_protocols::workload::{ColumnPart, Workload};
 
 use super::input_check::InputCheck;
+use super::misreading::Misreading;
 use super::scoring::read_and_check;
 use super::threshold::AlertChoice;
 use crate::error::LearnError;
@@ -10,7 +11,7 @@ use crate::learn::boost::{Ensemble, OwnCovers};
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
 use crate::learn::reasons::Reasons;
-use crate::rows::data::{Dataset, UnusableValues};
+use crate::rows::data::Dataset;
 use crate::rows::units::LEAST_ROWS;
 use crate::schema_file::SchemaDocument;
 use crate::table::{NOT_A_NUMBER, OwnColumns, ReadOptions, Table, TableOrigin};
@@ -53,6 +54,7 @@ impl ScoredTable {
     /// [`LearnError::Data`] when the table cannot be read, or does not fit the model.
     pub fn read(model: &ModelDocument, input: ScoringInput<'_>) -> Result<Self, LearnError> {
         let ScoringInput { origin, options, schema: own, id, amount, reads_all, lenient } = input;
+        let own = &model.complete_schema(own.clone());
         let schema = model.schema()?;
         if amount.is_some() && schema.classes.len() != 2 {
             return Err(LearnError::Data("an amount needs a target with two classes".to_owned()));
@@ -68,15 +70,19 @@ impl ScoredTable {
             })
         });
         let (data, mut check) = rows?;
-        check.count_gaps(&model.list_complete_columns()?);
-        let more = std::mem::replace(&mut check.warnings, warnings);
-        if !check.check_signs(&table, own) {
-            let (losses, warnings): (Vec<_>, Vec<_>) =
-                doubt_signs(model, &data).into_iter().unzip();
-            check.losses.extend(losses);
-            check.warnings.extend(warnings);
+        check.warnings.splice(..0, warnings);
+        let expected = model.list_expected();
+        check.compare(&table, &schema.columns, &expected, own);
+        let unsigned = own.list_unsigned();
+        let is_unstated = |found: &Misreading| {
+            let stated = expected.get(&found.column).and_then(|values| values.sign);
+            stated.is_none() && !unsigned.contains(&found.column)
+        };
+        for found in doubt_signs(model, &data).into_iter().filter(is_unstated) {
+            check.warnings.push(found.text.clone());
+            // A model that stores its values, but no sign, was trained on both signs.
+            check.misreadings.extend(model.provenance.expected.is_empty().then_some(found));
         }
-        check.warnings.extend(more);
         let mut zoned_times = own.list_zoned_times();
         zoned_times.extend(model.provenance.zoned_times.clone());
         check.warnings.extend(table.compare_clocks(&zoned_times));
@@ -160,8 +166,8 @@ pub fn count_alerts(choice: AlertChoice, rows: usize) -> usize {
     }
 }
 
-/// Returns each column that is far more often negative than the bins of boosted trees suggest, with a sentence.
-fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<(UnusableValues, String)> {
+/// Returns each column that is far more often negative than the bins of boosted trees suggest.
+fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<Misreading> {
     let (Workload::Boost(spec), Some(boost)) = (&model.workload, model.state.boost()) else {
         return Vec::new();
     };
@@ -177,13 +183,13 @@ fn doubt_signs(model: &ModelFile, data: &Dataset) -> Vec<(UnusableValues, String
         let is_odd =
             data.rows >= LEAST_ROWS && negative as f64 / data.rows as f64 > usual + MOST_RISE;
         (offset == 0.0 && is_odd).then(|| {
-            let loss = UnusableValues { column: name.clone(), rows: data.rows, clipped: negative, ..UnusableValues::default() };
-            let warning = format!(
+            let text = format!(
                 "column {name}: {negative} of {} values are negative, unlike those of the training. If your file uses the \
                  opposite sign, declare it in your schema file (`units`)",
                 data.rows
             );
-            (loss, warning)
+            let share = negative as f64 / data.rows as f64;
+            Misreading { column: name.clone(), rows: data.rows, share, text }
         })
     };
     numbers.zip(trees.list_low_shares()).enumerate().filter_map(doubt).collect()

@@ -5,8 +5,10 @@ use quorate_protocols::workload::Schema;
 use super::input_check::InputCheck;
 use crate::error::LearnError;
 use crate::rows::data::{Dataset, UnusableValues};
+use crate::rows::expected::Expectations;
 pub use crate::rows::units::MOST_LOST;
 use crate::rows::units::find_reaches;
+use crate::schema_file::SchemaDocument;
 use crate::table::{OwnColumns, Table};
 
 /// What to do about a column that loses much.
@@ -29,9 +31,11 @@ impl RowsToScore {
     /// need no label, so what `own` says of the target counts only if the table has that column.
     ///
     /// # Errors
-    /// [`LearnError::Data`] when a column is absent, or has a text where numbers stand.
+    /// [`LearnError::Data`] when a column is absent, has a text where numbers stand, or is mostly out of range or empty.
     pub fn read(table: &mut Table, schema: &Schema, own: &OwnColumns) -> Result<Self, LearnError> {
-        let (data, check) = read_and_check(table, schema, own, &[])?;
+        let (data, mut check) = read_and_check(table, schema, own, &[])?;
+        check.compare(table, &schema.columns, &Expectations::new(), &SchemaDocument::default());
+        check.enforce(|_| None)?;
         Ok(Self { data, losses: check.losses, warnings: check.warnings })
     }
 }
@@ -84,7 +88,8 @@ mod tests {
     fn unreadable_cells_and_new_gaps_are_broken_but_known_gaps_are_not() {
         let rows = "5,30\n,33\nopen,\n7,old\n8,41\n9,42\n";
         let mut found = check(rows, &["amount", "age"]).unwrap();
-        found.count_gaps(&["amount"]);
+        let table = Table::parse(format!("amount,age\n{rows}").as_bytes()).unwrap();
+        found.compare(&table, &make_schema().columns, &[].into(), &Default::default());
         assert_eq!(found.broken_cells, [("amount".to_owned(), 2), ("age".to_owned(), 1)].into());
         assert!(check(rows, &["amount"]).unwrap_err().to_string().contains("old"));
     }

@@ -119,8 +119,11 @@ pub(super) fn read(
     let (mut kept, mut used, mut numeric, mut notes) =
         (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     let mut is_category = Vec::new();
+    let mut is_numeric = Vec::new();
     for (at, fields) in parts.list_fields().into_iter().enumerate() {
         let column = &all[at];
+        is_numeric
+            .push(!fields.is_empty() && fields.iter().all(|own| own.data_type().is_numeric()));
         if let Some(field) = fields.iter().find(|field| !is_supported(field)) {
             let what = describe_unsupported(field);
             match is_named(at) {
@@ -135,7 +138,7 @@ pub(super) fn read(
             .push(fields.iter().any(|own| matches!(own.data_type(), DataType::Dictionary(..))));
         if is_named(at) != Some(false) {
             used.push(at);
-            if !fields.is_empty() && fields.iter().all(|field| field.data_type().is_numeric()) {
+            if is_numeric[at] {
                 numeric.push(at);
             }
             let named = fields.first().filter(|_| is_named(at).is_some());
@@ -161,7 +164,7 @@ pub(super) fn read(
         Some(store) => store.into(),
         None => {
             let fault = numeric.binary_search(at).ok().map(|_| Arc::clone(&decoding_fault));
-            defer(Arc::clone(&parts), (*at, rows), fault)
+            defer(Arc::clone(&parts), (*at, rows), is_numeric[*at], fault)
         }
     };
     let stores: Vec<LazyStore> = kept.iter().map(store).collect();
@@ -177,9 +180,10 @@ pub(super) fn read(
 fn defer(
     parts: Arc<Parts>,
     (position, rows): (usize, usize),
+    is_numeric: bool,
     fault: Option<Arc<OnceLock<String>>>,
 ) -> LazyStore {
-    LazyStore::new(move || {
+    LazyStore::new(is_numeric, move || {
         let decoded = parts.decode(&[position]).and_then(|mut decoded| {
             let store = decoded.stores.pop().filter(|_| decoded.rows == rows);
             store.ok_or_else(|| FileFault::new("its columns differ in length; write it again"))

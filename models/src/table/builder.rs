@@ -24,6 +24,7 @@ pub(super) struct Builder<'a> {
     /// The line of each row that cannot be read, and why.
     unread: Vec<(Option<u64>, String)>,
     notes: Vec<String>,
+    encoding_fault: Option<String>,
 }
 
 /// A cell that outlives its record; one that was a number in its file stays one.
@@ -77,7 +78,8 @@ struct Grown {
 impl<'a> Builder<'a> {
     pub(super) fn new(options: &'a ReadOptions) -> Self {
         let (head, part, notes) = Default::default();
-        Self { options, head, grown: None, part, is_settled: false, unread: Vec::new(), notes }
+        let (unread, encoding_fault) = Default::default();
+        Self { options, head, grown: None, part, is_settled: false, unread, notes, encoding_fault }
     }
 
     /// A builder of a table whose columns have these names.
@@ -99,6 +101,11 @@ impl<'a> Builder<'a> {
     pub(super) fn note(&mut self, note: String) {
         let part = &self.part.name;
         self.notes.push(if part.is_empty() { note } else { format!("{part}: {note}") });
+    }
+
+    /// Remembers the first line that could not be decoded.
+    pub(super) fn note_encoding_fault(&mut self, fault: FileFault) {
+        self.encoding_fault.get_or_insert(fault.in_part(&self.part).describe());
     }
 
     /// Takes the record that begins on `line`; one with empty cells only is no row.
@@ -186,8 +193,10 @@ impl<'a> Builder<'a> {
         };
         self.notes.extend(repeated.map(again));
         self.notes.extend(describe_unread(&self.unread));
+        self.notes.extend(self.encoding_fault.clone());
         let table = Table::new(name.to_owned(), header, stores, self.options.clone());
-        Table { lines, notes: self.notes, unread: self.unread, ..table }.finish()
+        let Self { notes, unread, encoding_fault, .. } = self;
+        Table { lines, notes, unread, encoding_fault, ..table }.finish()
     }
 }
 

@@ -63,6 +63,9 @@ pub(super) struct PlainNumbers {
     pieces: Vec<Vec<f64>>,
     rows: usize,
     others: Vec<(usize, Box<str>)>,
+    /// The zeros that end each row's fraction, up to the last row that has any. They tell the code `1.10` from `1.1`.
+    #[serde(skip)]
+    final_zeros: Vec<u8>,
 }
 
 /// Texts, the empty one for an empty cell.
@@ -121,6 +124,24 @@ impl PlainNumbers {
         self.rows += 1;
     }
 
+    /// Adds a number that was written as `text`.
+    #[inline]
+    fn written(&mut self, PlainNumber { value, point, .. }: PlainNumber, text: &str) {
+        if point && text.ends_with('0') {
+            let digits = text.trim_end_matches('0');
+            if !digits.ends_with('.') {
+                self.set_final_zeros(u8::try_from(text.len() - digits.len()).unwrap_or(u8::MAX));
+            }
+        }
+        self.number(value);
+    }
+
+    /// Sets the final zeros of the next row.
+    fn set_final_zeros(&mut self, zeros: u8) {
+        self.final_zeros.resize(self.rows, 0);
+        self.final_zeros.push(zeros);
+    }
+
     fn get(&self, row: usize) -> Cell<'_> {
         let value = self.pieces.get(row / PIECE).and_then(|piece| piece.get(row % PIECE));
         match value {
@@ -163,7 +184,11 @@ impl CellStore {
             }
             StoredCells::Numbers(all) => {
                 let mut numbers = PlainNumbers::default();
-                for cell in rows.iter().map(|row| all.get(*row)) {
+                for row in rows {
+                    let cell = all.get(*row);
+                    if let Some(zeros @ 1..) = all.final_zeros.get(*row) {
+                        numbers.set_final_zeros(*zeros);
+                    }
                     if let Cell::Text(text) = cell {
                         numbers.others.push((numbers.rows, text.into()));
                     }
@@ -210,7 +235,7 @@ impl CellStore {
             return numbers.number(f64::NAN);
         }
         if let Some(decimal) = self.by_cell {
-            let Some(PlainNumber { value, point, group }) = lone_number(text, decimal) else {
+            let Some(plain @ PlainNumber { point, group, .. }) = lone_number(text, decimal) else {
                 return self.other(text);
             };
             let shown = if group { &mut self.open } else { &mut self.decimals };
@@ -220,14 +245,14 @@ impl CellStore {
             if group && self.uneven.is_none() && !text.ends_with("00") {
                 self.uneven = Some(numbers.rows);
             }
-            return numbers.number(value);
+            return numbers.written(plain, text);
         }
         match plain_number(text) {
-            Some(PlainNumber { value, point, group }) if !group || self.decimals.is_some() => {
+            Some(plain @ PlainNumber { point, group, .. }) if !group || self.decimals.is_some() => {
                 if point && !group && self.decimals.is_none() {
                     self.decimals = Some(numbers.rows);
                 }
-                numbers.number(value);
+                numbers.written(plain, text);
             }
             _ => self.other(text),
         }
@@ -300,8 +325,8 @@ impl CellStore {
     fn turn_to_texts(&mut self) {
         let mut texts = TextCells::default();
         (0..self.rows()).for_each(|row| match self.get(row) {
-            Cell::Number(value) => texts.push(&self.printed(value)),
-            _ => texts.push(&self.text(row)),
+            Cell::Number(value) if !self.has_final_zeros(row) => texts.push(&self.printed(value)),
+            _ => texts.push(&self.spell(row)),
         });
         self.cells = StoredCells::Texts(texts);
     }
@@ -336,6 +361,24 @@ impl CellStore {
         }
     }
 
+    /// As [`Self::text`], but a fraction keeps its final zeros.
+    pub(super) fn spell(&self, row: usize) -> Cow<'_, str> {
+        match &self.cells {
+            StoredCells::Texts(texts) => texts.get(row).into(),
+            StoredCells::Numbers(numbers) => match numbers.final_zeros.get(row) {
+                Some(zeros @ 1..) => {
+                    format!("{}{}", self.text(row), "0".repeat((*zeros).into())).into()
+                }
+                _ => self.text(row),
+            },
+        }
+    }
+
+    /// Returns whether a plain number of a row has a fraction that ends in 0.
+    pub(super) fn has_final_zeros(&self, row: usize) -> bool {
+        matches!(&self.cells, StoredCells::Numbers(own) if matches!(own.final_zeros.get(row), Some(1..)))
+    }
+
     /// The texts of all cells.
     pub(super) fn texts(&self) -> TextCells {
         let mut texts = TextCells::default();
@@ -366,6 +409,7 @@ impl CellStore {
                         numbers.pieces.pop();
                     }
                 }
+                numbers.final_zeros.truncate(numbers.rows);
                 while numbers.others.last().is_some_and(|(row, _)| *row >= numbers.rows) {
                     numbers.others.pop();
                 }
@@ -379,6 +423,7 @@ pub(super) fn printed(value: f64) -> String {
     (value + 0.0).to_string()
 }
 
+#[derive(Clone, Copy)]
 struct PlainNumber {
     value: f64,
     point: bool,

@@ -17,6 +17,15 @@ pub enum DateOrder {
     MonthFirst,
 }
 
+impl std::fmt::Display for DateOrder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::DayFirst => "day-first",
+            Self::MonthFirst => "month-first",
+        })
+    }
+}
+
 impl std::str::FromStr for DateOrder {
     type Err = String;
 
@@ -348,7 +357,7 @@ pub(super) struct DateEvidence {
     pub order: Option<DateOrder>,
     /// The first row that shows each [`DateOrder`].
     pub first_of_order: [Option<usize>; 2],
-    /// The first date whose order nothing shows.
+    /// The first date that does not show its order.
     pub open: Option<usize>,
 }
 
@@ -398,9 +407,6 @@ impl DateEvidence {
             if all.others > 100 && all.dates < all.others {
                 break;
             }
-        }
-        if all.order.is_some() {
-            all.open = None;
         }
         all
     }
@@ -488,6 +494,6 @@ mod tests {
         let mut store = CellStore::new(false);
         ["01/02/2026", "31/01/2026", ""].iter().for_each(|text| store.push(text));
         let shown = DateEvidence::of(&store);
-        assert_eq!((shown.dates, shown.others, shown.order, shown.open), (2, 0, first, None));
+        assert_eq!((shown.dates, shown.others, shown.order, shown.open), (2, 0, first, Some(0)));
     }
 }

@@ -12,13 +12,11 @@ pub(super) struct FileFault {
     pub(super) part: String,
     pub(super) line: Option<u64>,
     pub(super) what: String,
-    /// Whether the bytes are no UTF-8: another encoding may suit them.
-    pub(super) not_utf8: bool,
 }
 
 impl FileFault {
     pub(super) fn new(what: impl Into<String>) -> Self {
-        Self { part: String::new(), line: None, what: what.into(), not_utf8: false }
+        Self { part: String::new(), line: None, what: what.into() }
     }
 
     pub(super) fn at(line: u64, what: &str) -> Self {
@@ -26,7 +24,9 @@ impl FileFault {
     }
 
     pub(super) fn not_utf8(line: u64) -> Self {
-        Self { not_utf8: true, ..Self::at(line, "is not UTF-8; save the file as \"CSV UTF-8\"") }
+        let what = "is not UTF-8; save the file as \"CSV UTF-8\", or pass its encoding, such as --encoding windows-1252, which \
+                    older Excel writes";
+        Self::at(line, what)
     }
 
     pub(super) fn overlong(line: u64, column: &str, text: &str) -> Self {

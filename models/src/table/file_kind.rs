@@ -3,7 +3,6 @@
 use encoding_rs::Encoding;
 
 use super::FileFault;
-use super::input::without_mark;
 
 /// The kinds of files that hold a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,9 +87,18 @@ pub(super) fn recognise(head: &[u8], names_encoding: bool) -> Result<FileKind, F
             refuse("text copied with its code fence: delete the lines with ``` and try again")
         }
         [b'{', ..] | [b'[', b'{', ..] => refuse("JSON"),
+        [1..=0x7f, 0, 1..=0x7f, 0, ..] if !names_encoding => Err(lacks_mark("utf-16le")),
+        [0, 1..=0x7f, 0, 1..=0x7f, ..] if !names_encoding => Err(lacks_mark("utf-16be")),
         _ if !names_encoding && is_binary(head) => refuse("binary data of an unknown format"),
         _ => Ok(FileKind::Text),
     }
+}
+
+/// Such a file is valid UTF-8 too, with a zero byte between all letters.
+fn lacks_mark(encoding: &str) -> FileFault {
+    let what =
+        format!("is not UTF-8, but UTF-16 without a byte-order mark; pass --encoding {encoding}");
+    FileFault::at(1, &what)
 }
 
 /// Checks for a byte that no text has. Exports of fixed width pad with 0, and Hive separates cells with 1.
@@ -101,8 +109,7 @@ const fn is_control(byte: u8) -> bool {
 /// Checks whether bytes are no text in any encoding. The first line must be odd too, so that no row decides it.
 fn is_binary(head: &[u8]) -> bool {
     let line = head.split(|byte| matches!(byte, b'\n' | b'\r')).next().unwrap_or_default();
-    let is_utf16 = Encoding::for_bom(head).is_some()
-        || without_mark(head).is_some() && !head.chunks(2).take(8).any(|pair| pair == [0, 0]);
+    let is_utf16 = Encoding::for_bom(head).is_some();
     let is_odd = line.iter().any(|byte| is_control(*byte)) || str::from_utf8(line).is_err();
     !is_utf16 && is_odd && head.iter().filter(|byte| is_control(**byte)).count() * 100 > head.len()
 }

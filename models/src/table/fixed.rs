@@ -8,14 +8,15 @@
 //! | column names | the [header](super::TableOrigin::find_header), which also shows the separator | `--schema` |
 //! | sheet of a workbook | the first one with such a line | `--sheet` |
 //! | row | a line, by itself ([`super::rows`]); one that cannot be read is left out, and one of totals is a row | |
-//! | text | UTF-8, and Windows-1252 in a cell that is no UTF-8 | `--encoding` |
-//! | number | by its own marks: `12,50` is 12.5; `1.234` is a fraction and `1,234` a thousand | `--decimal` |
+//! | text | UTF-8, with a replacement character for other bytes | `--encoding` |
+//! | number | by its own marks: `12,50` is 12.5; `1.234` is a fraction and `1,234` a thousand | `decimal` |
 //! | number with a unit | the number before it: `5 %` and `€ 5` are 5 | `units` |
-//! | date | by itself; `01/02/2026`, which may be two days, is none | `--dates` |
+//! | date | by itself; `01/02/2026`, which may be two days, is none | `dates` |
 //! | `COLUMN.hour`, `COLUMN.weekday` | from the time in `COLUMN`: in UTC if it has a zone, and missing if the zone is ambiguous | |
 //! | missing value, category | by the same words in every column | `values` |
 //!
-//! [`Table::doubt`] tells the owner, and nobody else, where the column as a whole shows another meaning.
+//! A party [checks at its start](Table::check_formats) that these rules read its table as it is meant. If the file changes
+//! afterwards, [`Table::doubt`] tells the owner, and nobody else.
 //!
 //! The job's columns locate neither the header nor the sheet. Without the owner's schema file, the header is the first line,
 //! unless that is a comment or has only one cell.
@@ -104,7 +105,9 @@ impl ReadOptions {
     /// Returns an empty column for the cells under a name.
     pub(super) fn store(&self, name: &str) -> CellStore {
         let is_text = self.keeps_text(name);
-        if !is_text && (self.reading == Reading::ByCell || self.isolates(name)) {
+        // Beside a declared comma, no other row can make `1.234` a fraction.
+        let is_fixed = self.reading == Reading::ByCell || self.decimal == Some(Decimal::Comma);
+        if !is_text && (is_fixed || self.isolates(name)) {
             CellStore::by_cell(self.fixed_decimal())
         } else {
             CellStore::new(is_text)
@@ -146,7 +149,7 @@ impl Table {
             | ColumnKind::Weekday
             | ColumnKind::Month { .. } => self.doubt_of_dates(position),
             ColumnKind::Role(ColumnRole::Weight(_)) => self.doubt_of_numbers(position),
-            ColumnKind::Role(_) => None,
+            ColumnKind::Codes { .. } | ColumnKind::Role(_) => None,
         }
     }
 

@@ -18,11 +18,13 @@ pub enum KeyRule {
     #[default]
     Earlier,
     Current,
+    /// As `Current`, and no blank or invisible mark counts. Vertical jobs have it from their fourth edition on.
+    WithoutBlanks,
 }
 
 /// Returns what all spellings of a key have in common. A missing key gives an empty text.
 ///
-/// Case, blanks and Unicode forms do not count. Whole numbers, times and IBANs match by value.
+/// Case, Unicode forms and the number of blanks do not count. Whole numbers, times and IBANs match by value.
 #[must_use]
 pub fn identify(text: &str) -> Zeroizing<String> {
     identify_part(text, None, (CaseRule::Lower, true), KeyRule::Current)
@@ -52,7 +54,10 @@ pub(crate) fn identify_part(
     if key.contains([' ', '-', '.', '/']) && is_valid_iban(&key) {
         key.retain(|letter| letter.is_ascii_alphanumeric());
     }
-    if rule == KeyRule::Current && key.bytes().all(|byte| byte.is_ascii_digit()) {
+    if rule == KeyRule::WithoutBlanks {
+        key.retain(|letter| !letter.is_whitespace() && !is_invisible(letter));
+    }
+    if rule != KeyRule::Earlier && key.bytes().all(|byte| byte.is_ascii_digit()) {
         let zeros = key.len() - key.trim_start_matches('0').len();
         let zeros = zeros.min(key.len().saturating_sub(1));
         key.drain(..zeros);
@@ -109,7 +114,7 @@ pub struct MergedKeys<K> {
 }
 
 /// Returns whether a character only sets the direction of text, or marks where a line may break.
-const fn is_invisible(c: char) -> bool {
+pub(crate) const fn is_invisible(c: char) -> bool {
     matches!(
         c,
         '\u{ad}' | '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}'

@@ -18,12 +18,22 @@ pub(crate) const LARGE_TABLE_CELLS: usize = 1 << 22;
 pub(super) struct LazyStore {
     cells: OnceLock<CellStore>,
     decode: Option<Arc<dyn Fn() -> CellStore + Send + Sync>>,
+    /// Whether the file's types say that the cells to decode are numbers.
+    is_numeric: bool,
 }
 
 impl LazyStore {
     #[cfg(feature = "arrow")]
-    pub(super) fn new(decode: impl Fn() -> CellStore + Send + Sync + 'static) -> Self {
-        Self { cells: OnceLock::new(), decode: Some(Arc::new(decode)) }
+    pub(super) fn new(
+        is_numeric: bool,
+        decode: impl Fn() -> CellStore + Send + Sync + 'static,
+    ) -> Self {
+        Self { cells: OnceLock::new(), decode: Some(Arc::new(decode)), is_numeric }
+    }
+
+    /// Returns whether no cell needs a format, as far as that is known without decoding.
+    pub(super) fn has_only_numbers(&self) -> bool {
+        self.is_numeric || self.cells.get().is_some_and(CellStore::is_plain)
     }
 
     pub(super) fn is_decoded(&self) -> bool {
@@ -43,7 +53,8 @@ impl LazyStore {
             return cells.select(rows).into();
         }
         let (all, rows) = (self.clone(), Arc::clone(rows));
-        Self { cells: OnceLock::new(), decode: Some(Arc::new(move || all.decode().select(&rows))) }
+        let decode = Arc::new(move || all.decode().select(&rows));
+        Self { cells: OnceLock::new(), decode: Some(decode), is_numeric: self.is_numeric }
     }
 
     fn decode(&self) -> CellStore {
@@ -53,7 +64,7 @@ impl LazyStore {
 
 impl From<CellStore> for LazyStore {
     fn from(cells: CellStore) -> Self {
-        Self { cells: cells.into(), decode: None }
+        Self { cells: cells.into(), decode: None, is_numeric: false }
     }
 }
 

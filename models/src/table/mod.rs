@@ -1,6 +1,6 @@
 //! Reads files into columns: CSV in any dialect, spreadsheets, Parquet, Arrow, and folders of parts.
 //!
-//! The separator, the encoding, titles above the names and the decimal mark are recognised. What could be
+//! The separator, titles above the names and the decimal mark are recognised. What could be
 //! read in two ways is refused with the option that settles it, and so is what would be lost: a quotation
 //! mark that is never closed, a row that is cut off.
 //!
@@ -30,16 +30,17 @@ mod arrow_files;
 pub(crate) mod batches;
 mod builder;
 mod cell_type;
+mod clock_durations;
 mod column;
 mod copy;
 mod dates;
 #[cfg(feature = "workbooks")]
 mod durations;
-mod encoding_guess;
 mod fault;
 mod file_kind;
 mod fixed;
 pub(crate) mod folder;
+mod formats;
 mod header;
 pub(crate) mod iban;
 mod input;
@@ -89,15 +90,17 @@ pub use column::{Cell, exact_number};
 pub use copy::{ComparisonStep, CopyComparison, Difference, TableCopyDecoder};
 pub use dates::{DateOrder, Stamp, stamp, time_in_zone};
 pub use fixed::Reading;
+pub use formats::Formats;
+pub(crate) use formats::as_word;
 pub(crate) use header::{list_names, shorten};
 pub use numbers::{CellValue, Decimal, NumberFormatEvidence};
 pub use origin::TableOrigin;
-pub use own::OwnColumns;
+pub use own::{OwnColumns, OwnTable};
 pub(crate) use time_parts::{DerivedTimes, TimePart};
 pub use vectors::{EncodedLine, VectorFile};
 pub(crate) use words::{
-    LONGEST_SCIENTIFIC, are_truths, canonical, code_key, folded, meaning, name_key, natural_order,
-    one_line, range, shorten_number,
+    LONGEST_SCIENTIFIC, are_truths, canonical, code_key, folded, identify_level, meaning, name_key,
+    natural_order, one_line, range, shorten_number,
 };
 pub use words::{LevelIndex, spreadsheet_text};
 pub(crate) use zones::TimeZone;
@@ -158,10 +161,14 @@ pub struct ReadOptions {
     pub(crate) zones: Vec<(String, TimeZone)>,
     /// The columns of the owner's schema file, which [locate the header](TableOrigin::find_header).
     pub(crate) own_names: Vec<String>,
+    /// Keys of the names of the columns that this file reads as numbers or dates.
+    pub(crate) own_quantities: BTreeSet<String>,
     /// Whether the first line is the header, whatever follows it.
     pub(crate) is_header_first: bool,
     /// The job's name for the column that tells customers apart.
     pub(crate) customer: Option<String>,
+    /// The keys in that column which stand for no customer.
+    pub(crate) placeholders: Vec<String>,
     pub(crate) key_rule: keys::KeyRule,
     /// The months to which a [`TableOrigin`] restricts its rows.
     pub(crate) months: Option<MonthFilter>,
@@ -254,7 +261,11 @@ pub struct Table {
     notes: Vec<String>,
     /// The line of each row that cannot be read, and why.
     pub(crate) unread: Vec<(Option<u64>, String)>,
+    /// The first line that could not be decoded, unless all rows had to be read.
+    encoding_fault: Option<String>,
     options: ReadOptions,
+    /// The owner's lines that have been [applied](Table::adapt).
+    applied: OwnColumns,
     /// Why a column in use could not be decoded on demand.
     decoding_fault: Arc<OnceLock<String>>,
     /// Where all rows are, if those here are only a sample.
@@ -326,6 +337,8 @@ impl Table {
             decoding_fault,
             shards,
             unread: Vec::new(),
+            encoding_fault: None,
+            applied: OwnColumns::default(),
             other_months: None,
         }
     }
@@ -458,13 +471,25 @@ impl Table {
     pub fn plain(&self, row: usize, column: usize) -> String {
         let cell = self.cell(row, column);
         if let Cell::Text(_) = cell
-            && self.evidence(column).others == 0
+            && self.evidence(column).has_mostly_numbers()
             && let Ok(numbers) = self.numbers(column)
             && let CellValue::Number(value) = numbers.get(row)
         {
             return column::printed(value);
         }
-        shown(cell)
+        self.spell(row, column)
+    }
+
+    /// Returns the text of a cell. Unlike in [`Table::text`], a fraction keeps its final zeros.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn spell(&self, row: usize, column: usize) -> String {
+        self.columns.get(column).map(|column| column.store.spell(row).into()).unwrap_or_default()
+    }
+
+    /// Returns what messages call the table.
+    pub(crate) fn name(&self) -> &str {
+        &self.name
     }
 
     /// The numbers of a column.
@@ -485,25 +510,13 @@ impl Table {
         if column.store.is_plain() {
             return Ok(Style::of(asked.unwrap_or(Decimal::Point)));
         }
-        let elsewhere = || {
-            let others = self.deciding_columns().filter_map(|other| self.evidence(other).sure());
-            let mut others = others.collect::<Vec<_>>();
-            others.dedup();
-            if let [sure] = others.as_slice() { Some(*sure) } else { None }
-        };
         let own = column.evidence();
         if let Some(asked) = asked.filter(|_| own.units().is_none()) {
-            return Ok(Style::of(asked));
+            return self.find_other_mark(position).map_or(Ok(Style::by_cell(asked)), Err);
         }
-        let elsewhere =
-            own.needs_others().then(|| *self.common_decimal.get_or_init(elsewhere)).flatten();
+        let elsewhere = own.needs_others().then(|| self.find_common_decimal()).flatten();
         own.style(elsewhere).map_err(|ambiguous| match ambiguous {
-            AmbiguousNumbers::Mark(row) => (
-                row,
-                "is ambiguous, because its separator may mark thousands or decimals; specify the decimal mark (--decimal point, \
-                 or --decimal comma)"
-                    .to_owned(),
-            ),
+            AmbiguousNumbers::Mark(row) => (row, formats::AMBIGUOUS_NUMBER.to_owned()),
             AmbiguousNumbers::Marks(one, other) => (
                 other,
                 format!(
@@ -556,14 +569,10 @@ impl Table {
             );
             return Err(self.at(one.max(other), position, &what));
         }
+        self.check_declared_order(position, &shown)?;
         let order = self.options.dates.or(shown.order);
         match shown.open {
-            Some(row) if order.is_none() => Err(self.at(
-                row,
-                position,
-                "is an ambiguous date, and no other row shows whether the day or the month comes first; specify the order \
-                 (--dates day-first, or --dates month-first)",
-            )),
+            Some(row) if order.is_none() => Err(self.at(row, position, formats::AMBIGUOUS_DATE)),
             _ => Ok(Dates { table: self, position, order }),
         }
     }

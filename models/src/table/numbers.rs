@@ -18,6 +18,15 @@ pub enum Decimal {
     Comma,
 }
 
+impl std::fmt::Display for Decimal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Point => "point",
+            Self::Comma => "comma",
+        })
+    }
+}
+
 impl std::str::FromStr for Decimal {
     type Err = String;
 
@@ -378,6 +387,19 @@ impl NumberFormatEvidence {
     /// Returns whether a cell is a text with a percent sign.
     pub(crate) const fn has_percent(&self) -> bool {
         self.percent.is_some()
+    }
+
+    /// Returns whether the column holds numbers, but for a few cells at most.
+    pub(super) const fn has_mostly_numbers(&self) -> bool {
+        self.numbers > 0 && self.others * 20 <= self.numbers
+    }
+
+    /// Returns the first row that can only be read with the other mark.
+    pub(super) const fn find_contrary(&self, mark: Decimal) -> Option<usize> {
+        match mark {
+            Decimal::Point => self.comma,
+            Decimal::Comma => self.point,
+        }
     }
 
     /// The first row with a number such as `1.234`, which may be a thousand or a fraction.

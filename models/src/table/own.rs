@@ -1,12 +1,12 @@
 //! How a party's own names, levels and units become those of a job.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::column::CellStore;
-use super::words::{meaning, name_key};
-use super::{Cell, Table, shown};
+use super::words::{identify_level, name_key};
+use super::{Cell, Formats, Table, TimePart, TimeZone};
 use crate::error::LearnError;
 
 /// What a party's file calls otherwise than the job; it lies in the party's own schema file, and the data stay
@@ -34,6 +34,38 @@ impl OwnColumns {
 }
 
 impl OwnColumns {
+    /// Adds the lines of `others` about the columns for which these rules have none.
+    pub(crate) fn complete(&mut self, others: &Self) {
+        let has = |names: &mut dyn Iterator<Item = &String>, name: &str| {
+            names.map(|own| name_key(own)).any(|key| key == name_key(name))
+        };
+        for (own, job) in &others.rename {
+            if !has(&mut self.rename.keys(), own) && !has(&mut self.rename.values(), job) {
+                self.rename.insert(own.clone(), job.clone());
+            }
+        }
+        for (column, texts) in &others.values {
+            if !has(&mut self.values.keys(), column) {
+                self.values.insert(column.clone(), texts.clone());
+            }
+        }
+        for (column, unit) in &others.units {
+            if !has(&mut self.units.keys(), column) {
+                self.units.insert(column.clone(), *unit);
+            }
+        }
+    }
+
+    /// Returns the factor of a job's column, unless it is 1.
+    pub(crate) fn find_unit(&self, column: &str) -> Option<f64> {
+        find_line(&self.units, column).copied().filter(|unit| *unit != 1.0)
+    }
+
+    /// Returns the own texts of a job's column, each with the job's.
+    pub(crate) fn find_values(&self, column: &str) -> Option<&BTreeMap<String, String>> {
+        find_line(&self.values, column)
+    }
+
     /// Without what is said of the target, if the rows have no such column: they have no label yet.
     pub(crate) fn of_rows(&self, table: &Table, target: &str) -> Self {
         let mut own = self.clone();
@@ -48,7 +80,52 @@ impl OwnColumns {
     }
 }
 
+fn find_line<'a, T>(lines: &'a BTreeMap<String, T>, column: &str) -> Option<&'a T> {
+    let key = name_key(column);
+    lines.iter().find(|(name, _)| name_key(name) == key).map(|(_, line)| line)
+}
+
+/// How an owner's table is read. An adapted model keeps it, so that it reads that table without the schema file.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct OwnTable {
+    #[serde(flatten)]
+    pub(crate) columns: OwnColumns,
+    #[serde(flatten)]
+    pub(crate) formats: Formats,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) zones: BTreeMap<String, TimeZone>,
+}
+
+impl OwnTable {
+    /// Returns whether the table differs from a job's in more than its formats.
+    pub(crate) fn is_mapped(&self) -> bool {
+        self.columns != OwnColumns::default() || !self.zones.is_empty()
+    }
+
+    /// Returns the zone of the times from which a job's column is derived.
+    pub(crate) fn find_zone(&self, column: &str) -> Option<TimeZone> {
+        find_line(&self.zones, TimePart::split(column)?.0).copied()
+    }
+}
+
 impl Table {
+    /// Returns how this table was read, as far as that concerns a job's `columns`.
+    pub(crate) fn describe_reading<'a>(
+        &self,
+        columns: impl Iterator<Item = &'a String>,
+    ) -> OwnTable {
+        let positions =
+            BTreeSet::from_iter(columns.filter_map(|name| self.source_position(name).ok()));
+        let is_read = |name: &str| self.position(name).is_ok_and(|at| positions.contains(&at));
+        let mut columns = self.applied.clone();
+        columns.rename.retain(|_, job| is_read(job));
+        columns.values.retain(|job, _| is_read(job));
+        columns.units.retain(|job, _| is_read(job));
+        let find_zone = |at: &usize| Some((self.header[*at].clone(), self.find_zone(*at)?));
+        let zones = positions.iter().filter_map(find_zone).collect();
+        OwnTable { columns, formats: Formats::of(&self.options), zones }
+    }
+
     /// The table with the names, texts and units of a job.
     ///
     /// # Errors
@@ -76,7 +153,7 @@ impl Table {
         for (name, texts) in &own.values {
             let position = self.position(name)?;
             let texts: BTreeMap<String, &str> =
-                texts.iter().map(|(own, theirs)| (meaning(own), theirs.as_str())).collect();
+                texts.iter().map(|(own, theirs)| (identify_level(own), theirs.as_str())).collect();
             let mut store = if self.columns[position].is_isolated {
                 CellStore::by_cell(self.options.fixed_decimal())
             } else {
@@ -85,8 +162,11 @@ impl Table {
             for row in 0..self.rows {
                 match self.cell(row, position) {
                     Cell::Empty => store.push(texts.get("").unwrap_or(&"")),
-                    cell => match texts.get(&meaning(&shown(cell))) {
+                    cell => match texts.get(&identify_level(&self.spell(row, position))) {
                         Some(text) => store.push(text),
+                        None if self.columns[position].store.has_final_zeros(row) => {
+                            store.push(&self.spell(row, position));
+                        }
                         // As a text, the number 2.125 could be read as a thousand.
                         None => store.push_cell(cell),
                     },
@@ -106,6 +186,7 @@ impl Table {
             let position = self.position(name)?;
             self.columns[position].unit = *unit;
         }
+        self.applied.complete(own);
         Ok(())
     }
 }

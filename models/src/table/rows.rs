@@ -10,11 +10,8 @@
 
 use std::io::{self, Cursor, Read};
 
-use encoding_rs::WINDOWS_1252;
-
 use super::builder::HEAD;
 use super::column::MAX_CELL;
-use super::encoding_guess::EncodingGuess;
 use super::input::ByteInput;
 use super::records::{CsvRecord, SEPARATORS, Start, separator_of};
 use super::{FileFault, ReadOptions};
@@ -48,8 +45,8 @@ pub(super) struct RowReader<R> {
     /// The cells of the row, where they are not those of the buffer.
     cells: Vec<u8>,
     ends: Vec<usize>,
-    /// The first line with a cell that is no UTF-8, and what these cells look like.
-    other: Option<(u64, EncodingGuess)>,
+    /// The first line with a cell that is not UTF-8.
+    undecoded: Option<u64>,
 }
 
 /// A row, or why it cannot be read.
@@ -121,7 +118,7 @@ impl<R: Read> RowReader<R> {
             names: None,
             cells: Vec::new(),
             ends: Vec::new(),
-            other: None,
+            undecoded: None,
         }
     }
 
@@ -177,7 +174,8 @@ impl<R: Read> RowReader<R> {
             if self.needs_utf8 {
                 return Ok(Some(Err(FileFault::not_utf8(line))));
             }
-            self.decode(line);
+            self.undecoded.get_or_insert(line);
+            self.replace_bad_bytes();
         }
         let text = std::str::from_utf8(&self.cells).unwrap_or_default();
         Ok(Some(Ok(CsvRecord { line, text, ends: &self.ends, gap: 0 })))
@@ -266,30 +264,21 @@ impl<R: Read> RowReader<R> {
         })
     }
 
-    /// Decodes each cell that is no UTF-8.
-    fn decode(&mut self, line: u64) {
-        let (_, guess) = self.other.get_or_insert_with(|| (line, EncodingGuess::new()));
-        let (mut text, mut start) = (String::with_capacity(2 * self.cells.len()), 0);
+    /// Replaces the bytes that are not UTF-8, cell by cell. Under label noise, a label must not remove its row.
+    fn replace_bad_bytes(&mut self) {
+        let mut text = String::with_capacity(2 * self.cells.len());
+        let mut start = 0;
         for end in &mut self.ends {
-            let cell = self.cells.get(start..*end).unwrap_or_default();
+            text += &String::from_utf8_lossy(self.cells.get(start..*end).unwrap_or_default());
             start = *end;
-            match std::str::from_utf8(cell) {
-                Ok(cell) => text.push_str(cell),
-                Err(_) => {
-                    guess.feed(cell);
-                    text.push_str(&WINDOWS_1252.decode_without_bom_handling(cell).0);
-                }
-            }
             *end = text.len();
         }
         self.cells = text.into_bytes();
     }
 
-    /// What the file's owner should know of its encoding.
-    pub(super) fn note(self) -> Option<String> {
-        let (line, guess) = self.other?;
-        let advice = guess.advise().map(|advice| format!(", but {advice}")).unwrap_or_default();
-        Some(format!("line {line} is not UTF-8: such cells are read as Windows-1252{advice}"))
+    /// Returns the fault of the first row that had such bytes.
+    pub(super) fn find_encoding_fault(&self) -> Option<FileFault> {
+        self.undecoded.map(FileFault::not_utf8)
     }
 }
 

@@ -42,13 +42,9 @@ fn a_file_saved_in_another_way_is_the_same_table() {
     let tabs = CLEAN.replace(',', "\t");
     let mut gz = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     gz.write_all(CLEAN.as_bytes()).unwrap();
-    let latin: Vec<u8> =
-        CLEAN.chars().map(|c| if c == 'ü' { 0xfc } else { u8::try_from(c).unwrap() }).collect();
     for (what, bytes) in [
         ("a mark", [b"\xef\xbb\xbf", CLEAN.as_bytes()].concat()),
         ("Unicode text", [b"\xff\xfe".to_vec(), utf16(&tabs)].concat()),
-        ("UTF-16 without a mark", utf16(CLEAN)),
-        ("Windows-1252", latin),
         ("gzip", gz.finish().unwrap()),
         ("Windows line ends", CLEAN.replace('\n', "\r\n").into_bytes()),
         ("old line ends", CLEAN.replace('\n', "\r").into_bytes()),
@@ -145,10 +141,10 @@ fn every_advice_can_be_followed() {
         (text("d\n01/02/2026\n"), "--dates day-first", text("d\n01/02/2026\n"), |o| {
             o.dates = Some(DateOrder::DayFirst);
         }),
-        (cyrillic.clone(), "--encoding windows-1251", cyrillic, |o| {
+        (cyrillic.clone(), "pass its encoding", cyrillic, |o| {
             o.encoding = Some("windows-1251".to_owned());
         }),
-        (latin, "export all parts of the file", text("a\nZürich\nKöln\n"), by_hand),
+        (latin, "save the file as", text("a\nZürich\nKöln\n"), by_hand),
         (
             text("a,b\n1,2\n3,\"x\n4,5\n6,7\n"),
             "close it or delete it",
@@ -268,7 +264,8 @@ fn a_file_has_the_same_names_with_and_without_its_rows() {
             ["Empf\u{e4}nger;Alter;Betrag\n", &"J\u{fc}rgen;51,0;12,50\n".repeat(9)].concat();
         let bytes: Vec<u8> = text.replace(';', separator).chars().map(|c| c as u8).collect();
         std::fs::write(file.path(), bytes).unwrap();
-        let (whole, options) = (Table::read(file.path()).unwrap(), ReadOptions::default());
+        let options = ReadOptions { encoding: Some("windows-1252".into()), ..Default::default() };
+        let whole = Table::read_with(file.path(), &options).unwrap();
         assert_eq!(whole.header(), ["Empf\u{e4}nger", "Alter", "Betrag"]);
         assert_eq!(Table::read_columns(file.path(), &options).unwrap().header(), whole.header());
     }

@@ -11,20 +11,12 @@ pub(super) fn read(
     name: &str,
     options: &ReadOptions,
 ) -> Result<Table, FileFault> {
-    let read_as = |tries_utf8: bool| {
-        let mut builder = Builder::new(options);
-        for part in parts {
-            builder.begin_part(&part.label);
-            let added = add_part(part, options, tries_utf8, &mut builder);
-            added.map_err(|fault| fault.in_part(&part.label))?;
-        }
-        builder.finish(name)
-    };
-    // Nearly all files are UTF-8, which shows while they are read.
-    let table = match read_as(options.encoding.is_none()) {
-        Err(fault) if fault.not_utf8 && options.encoding.is_none() => read_as(false),
-        done => done,
-    }?;
+    let mut builder = Builder::new(options);
+    for part in parts {
+        builder.begin_part(&part.label);
+        add_part(part, options, &mut builder).map_err(|fault| fault.in_part(&part.label))?;
+    }
+    let table = builder.finish(name)?;
     if options.reading == Reading::Whole && is_separated_by_blanks(&table) {
         return Err(FileFault::new(
             "its columns are separated by spaces; save the table as CSV, or separate the columns with single tabs",
@@ -36,18 +28,12 @@ pub(super) fn read(
 fn add_part(
     TablePart { source, .. }: &TablePart<'_>,
     options: &ReadOptions,
-    tries_utf8: bool,
     builder: &mut Builder<'_>,
 ) -> Result<(), FileFault> {
-    let encoding = options.encoding.as_deref();
-    let mut rows = if options.reading != Reading::Whole {
-        rows::separated(source.text_by_row(encoding)?, options)?
-    } else if tries_utf8 && let Some(text) = source.utf8()? {
-        rows::separated_utf8(text, MAX_ROW)?
-    } else {
-        let (text, note) = source.text(encoding)?;
-        note.into_iter().for_each(|note| builder.note(note));
-        rows::separated_utf8(text, MAX_ROW)?
+    let text = source.text(options.encoding.as_deref())?;
+    let mut rows = match options.reading {
+        Reading::Whole => rows::separated_utf8(text, MAX_ROW)?,
+        Reading::ByRow | Reading::ByCell => rows::separated(text, options)?,
     };
     while let Some(row) = rows.next()? {
         match row {
@@ -56,7 +42,9 @@ fn add_part(
             Err(fault) => builder.leave_out(fault)?,
         }
     }
-    rows.note().into_iter().for_each(|note| builder.note(note));
+    if let Some(fault) = rows.find_encoding_fault() {
+        builder.note_encoding_fault(fault);
+    }
     builder.end_part()
 }
 
@@ -66,7 +54,7 @@ pub(super) fn read_columns(
     name: &str,
     options: &ReadOptions,
 ) -> Result<Table, FileFault> {
-    let text = part.source.text_by_row(options.encoding.as_deref())?;
+    let text = part.source.text(options.encoding.as_deref())?;
     let (mut rows, mut builder) = (rows::separated(text, options)?, Builder::new(options));
     builder.begin_part(&part.label);
     while !builder.knows_names()

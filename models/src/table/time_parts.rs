@@ -1,4 +1,4 @@
-//! Derives the numeric columns `COLUMN.hour` and `COLUMN.weekday` from a column of timestamps.
+//! Derives the numeric columns `COLUMN.hour` and `COLUMN.weekday` from timestamps, and `COLUMN.seconds` from durations.
 //!
 //! A time with a zone or an offset is converted to UTC first, so the same moment always gives the same numbers. A time
 //! without a zone is used as written. A column that the table has under such a name takes precedence.
@@ -11,10 +11,12 @@ use std::collections::BTreeMap;
 use chrono::{Datelike as _, Timelike as _};
 use quorate_protocols::workload::{Column, ColumnKind, Missing, Quantity};
 
+use super::cell_type::is_gap;
+use super::clock_durations::read_duration;
 use super::column::CellStore;
 use super::{
-    Cell, Dates, OwnColumns, Stamp, Table, TableColumn, are_mostly_dates, dates, is_missing,
-    name_key,
+    Cell, Dates, OwnColumns, SECONDS_SUFFIX, Stamp, Table, TableColumn, are_mostly_dates, dates,
+    is_missing, name_key,
 };
 use crate::error::LearnError;
 
@@ -28,15 +30,19 @@ pub(crate) enum TimePart {
     Hour,
     /// The day of the week, from 0 for Monday to 6.
     Weekday,
+    /// The length of a duration such as `3:29` or `1:03:29`.
+    Seconds,
 }
 
 impl TimePart {
-    pub(crate) const ALL: [Self; 2] = [Self::Hour, Self::Weekday];
+    pub(crate) const OF_TIMESTAMPS: [Self; 2] = [Self::Hour, Self::Weekday];
+    pub(crate) const ALL: [Self; 3] = [Self::Hour, Self::Weekday, Self::Seconds];
 
     const fn suffix(self) -> &'static str {
         match self {
             Self::Hour => ".hour",
             Self::Weekday => ".weekday",
+            Self::Seconds => SECONDS_SUFFIX,
         }
     }
 
@@ -45,6 +51,8 @@ impl TimePart {
         match self {
             Self::Hour => (12.0, 4),
             Self::Weekday => (3.0, 2),
+            // Inference takes this range from the data instead.
+            Self::Seconds => (0.0, 0),
         }
     }
 
@@ -68,7 +76,7 @@ impl TimePart {
 
     /// Checks whether inference gives this part such a kind.
     pub(crate) fn is_inferred_kind(self, kind: &ColumnKind) -> bool {
-        *kind == self.kind(false) || *kind == self.kind(true)
+        self == Self::Seconds || *kind == self.kind(false) || *kind == self.kind(true)
     }
 
     /// Returns the kind of this part in an inferred schema.
@@ -85,18 +93,29 @@ impl TimePart {
         match self {
             Self::Hour => stamp.time.map(|time| f64::from(time.hour())),
             Self::Weekday => Some(f64::from(stamp.date.weekday().num_days_from_monday())),
+            Self::Seconds => None,
         }
     }
 
     /// Explains how to compute the input `name` of an exported model, if it is a derived column.
-    pub(crate) fn describe_input(name: &str) -> Option<String> {
+    /// `zone` is the declared one of its local times.
+    pub(crate) fn describe_input(name: &str, zone: Option<&str>) -> Option<String> {
         let (source, part) = Self::split(name)?;
         let what = match part {
             Self::Hour => "the hour (0 to 23)",
             Self::Weekday => "the weekday (0 for Monday to 6)",
+            Self::Seconds => {
+                return Some(format!(
+                    "unless your table has this column, compute it as the seconds of {source:?}"
+                ));
+            }
+        };
+        let clock = match zone {
+            Some(zone) => format!("in UTC, and take a time without a zone to be in {zone}"),
+            None => "in UTC if the time has a zone".to_owned(),
         };
         Some(format!(
-            "unless your table has this column, compute it as {what} of {source:?}, in UTC if the time has a zone"
+            "unless your table has this column, compute it as {what} of {source:?}, {clock}"
         ))
     }
 }
@@ -115,7 +134,18 @@ impl<'a> DerivedTimes<'a> {
 
     /// Returns the value in a row, or `None` if it is missing.
     pub(crate) fn get(&self, row: usize) -> Result<Option<f64>, LearnError> {
-        if let Cell::Text(text) = self.dates.table.cell(row, self.dates.position)
+        let Dates { table, position, .. } = self.dates;
+        if self.part == TimePart::Seconds {
+            let text = table.spell(row, position);
+            let fault =
+                || table.at(row, position, "is not a duration such as 3:29 or 1:03:29; correct it");
+            return if is_gap(&text) {
+                Ok(None)
+            } else {
+                read_duration(&text).map(Some).ok_or_else(fault)
+            };
+        }
+        if let Cell::Text(text) = table.cell(row, position)
             && let Some(time) = dates::read_time_of_day(text)
         {
             return Ok((self.part == TimePart::Hour).then(|| time.hour().into()));
@@ -162,12 +192,12 @@ impl Table {
 
     /// Adds an empty column for each inferred hour or weekday whose timestamp the table lacks, and returns a warning for each.
     ///
-    /// Inference adds these columns unasked, so their absence must not stop a table from being scored.
+    /// Inference adds these columns unasked, so their absence counts like any other gaps.
     pub(crate) fn fill_absent_times(&mut self, columns: &[Column]) -> Vec<String> {
         let mut warnings = Vec::new();
         for column in columns {
-            let Some((source, _)) = TimePart::split_inferred(column) else { continue };
-            if self.locate(&column.name).is_ok() {
+            let Some((source, part)) = TimePart::split_inferred(column) else { continue };
+            if part == TimePart::Seconds || self.locate(&column.name).is_ok() {
                 continue;
             }
             let mut store = CellStore::new(false);
@@ -192,7 +222,10 @@ impl Table {
                     of these times in your schema file (`zones`)";
         let (mut sources, mut warnings) = (Vec::new(), Vec::new());
         for column in columns {
-            let Ok((source, Some(_))) = self.locate(&column.name) else { continue };
+            let Ok((source, Some(TimePart::Hour | TimePart::Weekday))) = self.locate(&column.name)
+            else {
+                continue;
+            };
             if sources.contains(&source) {
                 continue;
             }
@@ -237,7 +270,7 @@ impl Table {
         TimePart::split(&key)?;
         match self.locate(name).or_else(|_| self.locate(&key)).ok()? {
             (position, None) => self.columns.get(position).cloned(),
-            (source, Some(_))
+            (source, Some(TimePart::Hour | TimePart::Weekday))
                 if self.date_evidence(source).dates == 0 && !self.has_only_times(source) =>
             {
                 None
@@ -249,7 +282,7 @@ impl Table {
     /// Returns the value of a job's column in a row, which is empty if it is missing. The column can be derived.
     pub(crate) fn describe_value(&self, name: &str, row: usize) -> Option<String> {
         let (position, part) = self.locate(name).ok()?;
-        let Some(part) = part else { return Some(self.text(row, position).to_owned()) };
+        let Some(part) = part else { return Some(self.spell(row, position)) };
         let value = DerivedTimes::new(self, position, part).ok()?.get(row).ok()?;
         Some(value.map_or_else(String::new, |value| value.to_string()))
     }
@@ -302,7 +335,7 @@ impl Table {
         self.texts_of(position).filter(|text| dates::is_local(text)).count()
     }
 
-    fn texts_of(&self, position: usize) -> impl Iterator<Item = &str> {
+    pub(super) fn texts_of(&self, position: usize) -> impl Iterator<Item = &str> {
         (0..self.rows).filter_map(move |row| match self.cell(row, position) {
             Cell::Text(text) => Some(text),
             _ => None,
@@ -336,7 +369,7 @@ mod tests {
 
     fn schema() -> Schema {
         let column = |part: TimePart| Column { name: part.name("at"), kind: part.kind(false) };
-        let columns = TimePart::ALL.map(column).into();
+        let columns = TimePart::OF_TIMESTAMPS.map(column).into();
         Schema { columns, target: "y".into(), classes: vec!["0".into(), "1".into()] }
     }
 
@@ -392,7 +425,8 @@ mod tests {
         let count = |zone: &str, had_zone: bool| {
             let table =
                 parse(&format!("at,y\n2026-03-01 10:30{zone},1\n2026-03-01 11:30{zone},1\n"));
-            let zoned_times = TimePart::ALL.map(|part| (part.name("at"), had_zone)).into();
+            let zoned_times =
+                TimePart::OF_TIMESTAMPS.map(|part| (part.name("at"), had_zone)).into();
             table.compare_clocks(&zoned_times).len()
         };
         assert_eq!([count("", true), count("+01:00", false)], [1, 1]);

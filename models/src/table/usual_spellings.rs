@@ -21,12 +21,13 @@ pub(crate) struct TextLevels {
     pub(crate) missing: u32,
     /// The number of all other texts.
     pub(crate) other: u32,
+    /// Whether fractions match only as they are written.
+    pub(crate) has_codes: bool,
 }
 
 /// Returns the usual spellings of levels. Other systems compare texts letter by letter, and here the table's reader decides
 /// which level a spelling is.
-pub(crate) fn texts(levels: &[String]) -> TextLevels {
-    let found = LevelIndex::new(levels);
+pub(crate) fn texts(levels: &[String], found: &LevelIndex) -> TextLevels {
     let mut spellings = BTreeMap::new();
     for level in levels {
         let (lower, mut letters) = (level.to_lowercase(), level.chars());
@@ -64,7 +65,8 @@ pub(crate) fn texts(levels: &[String]) -> TextLevels {
         .filter(|text| !spellings.contains_key(text))
         .filter_map(|text| found.find(Cell::Text(&text)).map(|index| (text, index)))
         .collect();
-    TextLevels { spellings: spellings.into_iter().collect(), padded, missing, other }
+    let has_codes = found.has_fractions();
+    TextLevels { spellings: spellings.into_iter().collect(), padded, missing, other, has_codes }
 }
 
 /// Returns the first text that the table's reader assigns to a level but that exported models do not, and that level.
@@ -72,7 +74,8 @@ pub(crate) fn find_unexported_spelling<'a>(
     levels: &'a [String],
     mut cells: impl Iterator<Item = Cell<'a>>,
 ) -> Option<(&'a str, &'a String)> {
-    let (found, TextLevels { spellings, padded, .. }) = (LevelIndex::new(levels), texts(levels));
+    let found = LevelIndex::of_codes(levels);
+    let TextLevels { spellings, padded, .. } = texts(levels, &found);
     let mut seen: HashSet<&str> =
         spellings.iter().chain(&padded).map(|(text, _)| text.as_str()).collect();
     cells.find_map(|cell| match cell {

@@ -150,7 +150,7 @@ impl VectorFile {
                     "it is neither text nor an array; save the vectors as CSV with one line per round, or with numpy.save",
                 ));
             }
-            let (text, _) = source.text(options.encoding.as_deref())?;
+            let text = source.text(options.encoding.as_deref())?;
             let records = separated_utf8(text, max_line)?;
             let separator = records.separator();
             let marks = DecimalMarks { asked: options.decimal, shown: None, separator };

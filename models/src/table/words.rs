@@ -4,10 +4,12 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::HashMap;
 
+use quorate_protocols::workload::{Column, ColumnKind, Workload};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::cell_type::{TRUTH_SPELLINGS, is_missing, number, parse_truth};
 use super::column::{Cell, printed};
+use super::{Table, shown};
 use crate::remark::{Remark, RemarkKind};
 
 /// A text in one line: a blank in place of line breaks and other control characters, and of blanks beside them.
@@ -67,6 +69,32 @@ pub(crate) fn meaning(text: &str) -> String {
     match parse_truth(&folded).filter(|_| folded.len() > 1) {
         Some(truth) => u8::from(truth).to_string(),
         None => folded,
+    }
+}
+
+/// Length from which a fraction has a program's fixed format, whose final zeros mean nothing.
+const FIXED_FORMAT: usize = 16;
+
+/// Returns the spelling by which a fraction matches a level, or `None` if the text is no fraction.
+pub(crate) fn spell_fraction(text: &str) -> Option<String> {
+    let text = text.trim();
+    number(text).filter(|value| value.fract() != 0.0)?;
+    let is_fixed = text.len() >= FIXED_FORMAT || text.contains(['e', 'E']);
+    Some(shorten_number(text).filter(|_| is_fixed).unwrap_or_else(|| text.to_owned()))
+}
+
+/// As [`meaning`], but fractions stay as they are written, because `1.1` and `1.10` may be two versions.
+pub(crate) fn identify_level(text: &str) -> String {
+    spell_fraction(text).unwrap_or_else(|| meaning(text))
+}
+
+/// Makes the fractions among the levels of a new model's column match as they are written. In a stored category they match by value.
+pub(crate) fn keep_spellings(column: &mut Column) {
+    if let ColumnKind::Category { levels } = &mut column.kind
+        && levels.iter().any(|level| spell_fraction(level).is_some())
+        && levels.iter().all(|level| range(level).is_none())
+    {
+        column.kind = ColumnKind::Codes { levels: std::mem::take(levels) };
     }
 }
 
@@ -143,6 +171,8 @@ pub struct LevelIndex {
     ranges: Vec<(f64, f64, u32)>,
     /// Whether the levels [are truth values](are_truths). Only then do `t` and `f` mean true and false.
     is_boolean: bool,
+    /// The levels that match [as they are written](spell_fraction).
+    fractions: HashMap<String, u32>,
 }
 
 /// The ends of a level such as `18..30`, `..18` or `60..`; the upper one is outside.
@@ -154,12 +184,31 @@ pub(crate) fn range(level: &str) -> Option<(f64, f64)> {
 }
 
 impl LevelIndex {
-    /// Finds among `levels`, by their place.
+    /// Finds among `levels`, by their place. All numbers match by value.
     #[must_use]
     pub fn new(levels: &[String]) -> Self {
-        let exact = (0..).zip(levels).map(|(index, level)| (canonical(level), index)).collect();
+        Self::with_fractions(levels, |_| None)
+    }
+
+    /// As [`LevelIndex::new`], but fractions match as they are written.
+    pub(crate) fn of_codes(levels: &[String]) -> Self {
+        Self::with_fractions(levels, spell_fraction)
+    }
+
+    /// Finds among the levels of a column, by its rule.
+    pub(crate) fn of_kind(kind: &ColumnKind) -> Self {
+        match kind {
+            ColumnKind::Codes { levels } => Self::of_codes(levels),
+            _ => Self::new(kind.levels()),
+        }
+    }
+
+    fn with_fractions(levels: &[String], spell: fn(&str) -> Option<String>) -> Self {
+        let fractions = (0..).zip(levels).filter_map(|(index, level)| Some((spell(level)?, index)));
+        let others = || (0..).zip(levels).filter(|(_, level)| spell(level).is_none());
+        let exact = others().map(|(index, level)| (canonical(level), index)).collect();
         let mut by_fold = HashMap::new();
-        for (index, level) in (0..).zip(levels) {
+        for (index, level) in others() {
             by_fold.entry(folded(level)).and_modify(|known| *known = None).or_insert(Some(index));
         }
         let ranges = (0..).zip(levels).filter_map(|(index, level)| {
@@ -167,7 +216,23 @@ impl LevelIndex {
             Some((from, to, index))
         });
         let is_boolean = are_truths(levels.iter().map(String::as_str));
-        Self { exact, folded: by_fold, ranges: ranges.collect(), is_boolean }
+        let fractions = fractions.collect();
+        Self { exact, folded: by_fold, ranges: ranges.collect(), is_boolean, fractions }
+    }
+
+    /// Returns the place of the level in a row of a column.
+    pub(crate) fn find_in(&self, table: &Table, row: usize, column: usize) -> Option<u32> {
+        match table.cell(row, column) {
+            Cell::Number(_) if self.has_fractions() => {
+                self.find(Cell::Text(&table.spell(row, column)))
+            }
+            cell => self.find(cell),
+        }
+    }
+
+    /// Returns whether some levels match only as they are written.
+    pub(crate) fn has_fractions(&self) -> bool {
+        !self.fractions.is_empty()
     }
 
     /// The place of a cell's level; the empty level's for a missing value, where there is one. A truth value is found in any
@@ -203,6 +268,11 @@ impl LevelIndex {
     }
 
     fn named(&self, cell: Cell<'_>) -> Option<u32> {
+        if self.has_fractions()
+            && let Some(spelling) = spell_fraction(&shown(cell))
+        {
+            return self.fractions.get(&spelling).copied();
+        }
         let text = match cell {
             Cell::Empty => return self.exact.get("").copied(),
             // A level such as a full-width digit must hold the same rows, whether the table has numbers or texts.
@@ -220,26 +290,35 @@ impl LevelIndex {
     }
 }
 
-/// Returns a warning for each column that lists levels or classes which no table can keep apart, as `1.1` and `1.10`.
-pub fn warn_of_merged_levels<'a>(
-    columns: impl IntoIterator<Item = (&'a str, &'a [String])>,
-) -> Vec<Remark> {
-    let warn = |(column, levels): (&str, &[String])| {
-        let mut seen = HashMap::new();
-        let find_twin = |level| Some([seen.insert(canonical(level), level)?, level]);
-        let [earlier, later] = levels.iter().map(String::as_str).find_map(find_twin)?;
-        let what = format!(
-            "{earlier:?} and {later:?} are the same number, so the rows of both count as {later:?}. To keep them apart, put a \
-             letter before each, in the job and in the tables"
-        );
-        Some(Remark::of_column(RemarkKind::MergedLevels, column, &what))
-    };
-    columns.into_iter().filter_map(warn).collect()
+/// Returns a warning for each column of a new job that lists levels or classes which no table can keep apart, as `1` and `01`.
+#[must_use]
+pub fn warn_of_merged_levels(job: &Workload) -> Vec<Remark> {
+    let target = job.schema().map(|schema| schema.target.as_str());
+    let warn = |(column, levels)| find_merged_levels(column, levels, Some(column) != target);
+    job.named_values().into_iter().filter_map(warn).collect()
+}
+
+/// Returns a warning if two `levels` are the same number, unless they are fractions that match as written.
+pub(crate) fn find_merged_levels(
+    column: &str,
+    levels: &[String],
+    are_codes: bool,
+) -> Option<Remark> {
+    let mut seen = HashMap::new();
+    let levels = levels.iter().filter(|level| !are_codes || spell_fraction(level).is_none());
+    let find_twin = |level| Some([seen.insert(canonical(level), level)?, level]);
+    let [earlier, later] = levels.map(String::as_str).find_map(find_twin)?;
+    let what = format!(
+        "{earlier:?} and {later:?} are the same number, so the rows of both count as {later:?}. To keep them apart, put a \
+         letter before each, in the job and in the tables"
+    );
+    Some(Remark::of_column(RemarkKind::MergedLevels, column, &what))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::table::{ReadOptions, Reading};
 
     #[test]
     fn listed_levels_stay_apart_or_give_a_warning() {
@@ -247,10 +326,35 @@ mod tests {
             ["1.1 1.10", "1 1.0", "1 +1", "1 01", "A a", "1 true", "no no.", "1E2 100", "0 -0"];
         for pair in pairs {
             let levels = Vec::from_iter(pair.split(' ').map(str::to_owned));
-            let index = LevelIndex::new(&levels);
-            let found = Vec::from_iter(levels.iter().map(|level| index.find(Cell::Text(level))));
-            let warnings = warn_of_merged_levels([("code", levels.as_slice())]);
-            assert_eq!(warnings.is_empty(), found == [Some(0), Some(1)], "{pair}");
+            for are_codes in [false, true] {
+                let index = if are_codes { LevelIndex::of_codes } else { LevelIndex::new }(&levels);
+                let found = Vec::from_iter(levels.iter().map(|own| index.find(Cell::Text(own))));
+                let warning = find_merged_levels("code", &levels, are_codes);
+                assert_eq!(warning.is_none(), found == [Some(0), Some(1)], "{pair}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_whole_numbers_match_the_levels_of_a_new_model_by_value() {
+        let levels = ["1.1", "1.10", "2", "beta"].map(str::to_owned).into();
+        let mut column = Column { name: "app".into(), kind: ColumnKind::Category { levels } };
+        let stored = LevelIndex::of_kind(&column.kind);
+        keep_spellings(&mut column);
+        let new = LevelIndex::of_kind(&column.kind);
+        let cells = "1.1\n1.10\n1.100\n2.00\n02\n1.100000000000000000\n";
+        // Many texts change how a column is stored.
+        for more in [String::new(), "beta\n".repeat(100)] {
+            for reading in [Reading::Whole, Reading::ByCell] {
+                let options = ReadOptions::default().expecting(reading, ["app"]);
+                let text = format!("app\n{cells}{more}");
+                let table = Table::parse_with(text.as_bytes(), &options).unwrap();
+                let find = |index: &LevelIndex| {
+                    [0, 1, 2, 3, 4, 5].map(|row| index.find_in(&table, row, 0))
+                };
+                assert_eq!(find(&new), [Some(0), Some(1), None, Some(2), Some(2), Some(0)]);
+                assert_eq!(find(&stored)[..5], [1, 1, 1, 2, 2].map(Some));
+            }
         }
     }
 

@@ -95,7 +95,7 @@ fn of_book(
         _ if options.is_stored => Percent::default(),
         Sheets::Xls(_) => Percent::of_xls(file, at, &sheet),
         Sheets::Xlsb(_) => Percent::of_xlsb(file, at, &sheet),
-        Sheets::Ods(_) => Percent::of_ods(file, at, &sheet),
+        Sheets::Ods(_) => Percent::of_ods(file, at, &sheet)?,
         book => {
             let title = names.get(at).map_or("", String::as_str);
             let styles = book.worksheet_style(title).map_err(|_| damaged(title))?;

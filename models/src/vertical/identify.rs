@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 
 use crate::learn::LearnError;
 use crate::table::Table;
-use crate::table::keys::{KeyRule, MergedKeys, identify_part};
+use crate::table::keys::{KeyRule, MergedKeys, identify_part, is_invisible};
 pub use crate::table::spelling::{CaseRule, Characters, ColumnRule};
 
 /// Most columns of one identifier.
@@ -107,8 +107,12 @@ impl IdentifierRule {
         keys: impl Iterator<Item = Option<Hash>>,
     ) -> Result<MergedKeys<Hash>, LearnError> {
         let positions = self.positions(table)?;
-        let write =
-            |row| Vec::from_iter(positions.iter().map(|at| table.text(row, *at).trim())).join(", ");
+        let ignores_marks = table.options().key_rule == KeyRule::WithoutBlanks;
+        let is_ignored = |letter| ignores_marks && is_invisible(letter);
+        let write = |row| {
+            let cells = Vec::from_iter(positions.iter().map(|at| table.text(row, *at).trim()));
+            cells.join(", ").replace(is_ignored, "")
+        };
         Ok(MergedKeys::find(keys.enumerate().filter_map(|(row, key)| Some((key?, write(row))))))
     }
 
@@ -120,7 +124,7 @@ impl IdentifierRule {
             self.find_merged(table, self.spell_rows(table, hash_key).ok()?.into_iter()).ok()?;
         let effect = match table.options().key_rule {
             KeyRule::Earlier => "Their rows count as one person's",
-            KeyRule::Current => "They may be different people, so their rows get no joint score",
+            _ => "They may be different people, so their rows get no joint score",
         };
         let names = Vec::from_iter(self.columns.iter().map(|rule| rule.column.as_str()));
         merged.warn(

@@ -21,6 +21,7 @@ use super::trees::{LastModel, TreePart};
 use crate::judge::choice::gain::PairedScores;
 use crate::learn::LearnError;
 use crate::packed_model::{pack_model, read_packed_model};
+use crate::rows::expected::Expectations;
 use crate::rows::fit::readable_rows;
 use crate::schema_file::SchemaDocument;
 use crate::score::input_check::InputCheck;
@@ -31,8 +32,8 @@ use crate::table::keys::KeyRule;
 const KIND: &str = "vertical";
 /// What a party does that has several rows with one identifier.
 const REPEATS: &str = "repeats";
-/// The format that this version writes. Format 1 has no `ending`, and the earlier rule for keys.
-const FORMAT: u32 = 2;
+/// The format that this version writes. Format 1 has no `ending`, and each format has its own rule for keys.
+const FORMAT: u32 = 3;
 
 /// What one party keeps of a vertical model.
 #[derive(Clone, Serialize, Deserialize)]
@@ -136,7 +137,7 @@ impl JoinedModel {
             }
             None => None,
         };
-        Ok(Self { parts, schemas, alone, shift: 0.0, ending, key_rule: KeyRule::Current })
+        Ok(Self { parts, schemas, alone, shift: 0.0, ending, key_rule: KeyRule::WithoutBlanks })
     }
 
     /// Returns whether the results have a plain linear score beside that of the last model.
@@ -151,10 +152,8 @@ impl JoinedModel {
     /// [`LearnError::Data`] if the table lacks a column.
     pub fn check_input(&self, party: usize, table: &Table) -> Result<InputCheck, LearnError> {
         let mut check = InputCheck::of_columns(table, &self.block(party)?.columns)?;
-        check.check_signs(
-            table,
-            &SchemaDocument::parse(&self.schemas[party], "the model's schema")?,
-        );
+        let schema = SchemaDocument::parse(&self.schemas[party], "the model's schema")?;
+        check.compare(table, &self.block(party)?.columns, &Expectations::new(), &schema);
         let merged = IdentifierRule::of(self.spec()).warn_of_merged(table);
         check.warnings.splice(..0, table.notes().iter().cloned().chain(merged));
         Ok(check)
@@ -347,7 +346,7 @@ impl JoinedModel {
             1 => decode_own(packed).ok(),
             _ => decode_own(packed).ok().map(|(model, ending)| Self {
                 ending,
-                key_rule: KeyRule::Current,
+                key_rule: if format == 2 { KeyRule::Current } else { KeyRule::WithoutBlanks },
                 ..model
             }),
         };

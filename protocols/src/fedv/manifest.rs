@@ -19,6 +19,10 @@ impl Manifest {
     #[doc(hidden)]
     pub const THIRD_VERTICAL_EDITION: u16 = 4;
 
+    /// The `version` of a vertical job of the fourth edition, in which blanks in an identifier do not count.
+    #[doc(hidden)]
+    pub const FOURTH_VERTICAL_EDITION: u16 = 5;
+
     /// Returns the `vertical_edition` of the job, which is 1 for other jobs too.
     #[doc(hidden)]
     #[must_use]
@@ -26,6 +30,7 @@ impl Manifest {
         match self.version {
             Self::SECOND_VERTICAL_EDITION if self.is_vertical() => 2,
             Self::THIRD_VERTICAL_EDITION if self.is_vertical() => 3,
+            Self::FOURTH_VERTICAL_EDITION if self.is_vertical() => 4,
             _ => 1,
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::MAX_TITLE_BYTES;
 use super::manifest::{MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, Manifest};
 use crate::policy::{MAX_NOISED_ROUNDS, Unit, noise};
 use crate::registry::{CHECKS, family, label_noise_account};
@@ -69,8 +70,10 @@ impl Manifest {
         if self.version != MANIFEST_VERSION && !self.has_second_vertical_edition() {
             return Err(Rejection::new(Code::UnsupportedVersion, "unknown manifest version"));
         }
-        if self.title.len() > 200 || self.title.contains(char::is_control) {
-            return bad("the title has over 200 bytes or a control character".into());
+        if self.title.len() > MAX_TITLE_BYTES || self.title.contains(char::is_control) {
+            return bad(format!(
+                "the title has over {MAX_TITLE_BYTES} bytes or a control character; shorten it, and keep it on one line"
+            ));
         }
         if !(1..=MAX_AUTHORITIES).contains(&self.authorities.len()) {
             return bad("a job has 1 to 4 authorities".into());

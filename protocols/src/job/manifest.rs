@@ -82,6 +82,9 @@ pub struct ThresholdSpec {
     pub threshold: u32,
 }
 
+/// The longest title of a job.
+pub const MAX_TITLE_BYTES: usize = 200;
+
 /// All that is fixed before round 0.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {

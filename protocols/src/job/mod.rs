@@ -13,8 +13,8 @@ mod trimming;
 pub use acceptance_policy::{AcceptanceMinimums, AcceptancePolicy};
 pub use approval::{Approval, JobPackage, evaluation_key};
 pub use manifest::{
-    AuthorityKey, Deadlines, MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, Manifest, Privacy,
-    ThresholdSpec,
+    AuthorityKey, Deadlines, MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, MAX_TITLE_BYTES,
+    Manifest, Privacy, ThresholdSpec,
 };
 pub use outcome::Outcome;
 pub use roster::{RosterEntry, roster_root};

@@ -121,6 +121,11 @@ pub enum ColumnKind {
     },
     /// No input, but a setting of the training that names this column.
     Role(ColumnRole),
+    /// A category in which fractions match as they are written, so that `1.1` and `1.10` stay apart.
+    Codes {
+        /// Known texts.
+        levels: Vec<String>,
+    },
 }
 
 /// What a [`ColumnKind::Measure`] holds.
@@ -199,7 +204,9 @@ impl ColumnKind {
     #[must_use]
     pub const fn levels(&self) -> &[String] {
         match self {
-            Self::Category { levels } | Self::Month { levels } => levels.as_slice(),
+            Self::Category { levels } | Self::Codes { levels } | Self::Month { levels } => {
+                levels.as_slice()
+            }
             Self::Numeric { .. } | Self::Measure { .. } | Self::Weekday | Self::Role(_) => &[],
         }
     }
@@ -208,7 +215,7 @@ impl ColumnKind {
     pub fn parts(&self) -> impl Iterator<Item = ColumnPart<'_>> + Clone {
         let (number, levels) = match self {
             Self::Numeric { offset, scale_log2 } => (Some((*offset, *scale_log2)), None),
-            Self::Category { levels } | Self::Month { levels } => {
+            Self::Category { levels } | Self::Codes { levels } | Self::Month { levels } => {
                 (None, Some(Cow::Borrowed(levels.as_slice())))
             }
             Self::Measure { offset, scale_log2, missing, .. } => {
@@ -328,7 +335,9 @@ impl Schema {
                     real("offset", *offset, f64::MIN, f64::MAX)?;
                     real("scale_log2", f64::from(*scale_log2), -900.0, 900.0)?;
                 }
-                ColumnKind::Category { levels } | ColumnKind::Month { levels } => {
+                ColumnKind::Category { levels }
+                | ColumnKind::Codes { levels }
+                | ColumnKind::Month { levels } => {
                     within("levels", levels.len() as u64, 1, MAX_LEVELS as u64)?;
                     distinct("level", levels.iter())?;
                 }

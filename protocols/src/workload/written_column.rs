@@ -100,6 +100,36 @@ pub enum Clock {
     Zoned,
 }
 
+/// The sign of a column's numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Sign {
+    /// Above 0.
+    Positive,
+    /// Below 0.
+    Negative,
+}
+
+impl Sign {
+    /// Returns the other sign.
+    #[must_use]
+    pub const fn reverse(self) -> Self {
+        match self {
+            Self::Positive => Self::Negative,
+            Self::Negative => Self::Positive,
+        }
+    }
+
+    /// Returns the sign as a file writes it.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Positive => "positive",
+            Self::Negative => "negative",
+        }
+    }
+}
+
 /// What a file says of a column beyond what a job uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ColumnTraits {
@@ -111,6 +141,22 @@ pub struct ColumnTraits {
     pub typical: Option<f64>,
     /// How the source of a derived column writes its times.
     pub clock: Option<Clock>,
+    /// The sign of most numbers, where the range has both.
+    pub usual_sign: Option<Sign>,
+    /// The most that the share of missing values can be.
+    pub gaps: Option<f64>,
+}
+
+impl ColumnTraits {
+    /// Returns the sign that the range or the key `sign` states.
+    #[must_use]
+    pub const fn find_sign(&self) -> Option<Sign> {
+        match (self.starts_at_0, self.ends_at_0) {
+            (true, _) => Some(Sign::Positive),
+            (_, true) => Some(Sign::Negative),
+            _ => self.usual_sign,
+        }
+    }
 }
 
 /// A column of a file.
@@ -134,6 +180,14 @@ struct WrittenColumn {
     /// Whether the timestamps behind this column have a zone. `quorate schema check` and `predict --schema` compare it.
     #[serde(default)]
     clock: Option<Clock>,
+    /// Sign of at least four in five numbers other than 0. A range from or to 0 implies it. `quorate schema check` and every
+    /// scorer compare it.
+    #[serde(default)]
+    sign: Option<Sign>,
+    /// Share of the values that are missing, rounded up to a tenth. Every scorer compares it. Default: 0 for the kind `numeric`.
+    /// Limits: 0 to 1.
+    #[serde(default)]
+    gaps: Option<f64>,
 }
 
 /// How a column's values become features.
@@ -155,7 +209,7 @@ enum WrittenKind {
     /// A text. Each level is a feature that is 1 or 0. One more feature, "other", covers all remaining texts.
     Category {
         /// Known texts. A missing value matches the empty level `""`, if it is listed. A level such as `"18..30"`
-        /// matches the numbers from 18 to below 30. Limits: 1 to 4,096.
+        /// matches the numbers from 18 to below 30. Whole numbers match by value, and fractions as they are written. Limits: 1 to 4,096.
         levels: Vec<String>,
     },
     /// A number or a date that may be missing. It is used like `numeric`.
@@ -183,6 +237,11 @@ enum WrittenKind {
     },
     /// No input, but a setting of the training that names this column.
     Role(ColumnRole),
+    /// What a new training makes of a category that lists a fraction. Such a level matches only as it is written.
+    Codes {
+        /// Known texts.
+        levels: Vec<String>,
+    },
 }
 
 /// The range of a target that is a number. Values beyond it are clipped.
@@ -213,6 +272,7 @@ impl WrittenKind {
                 ColumnKind::Measure { of, offset, scale_log2, missing }
             }
             Self::Category { levels } => ColumnKind::Category { levels },
+            Self::Codes { levels } => ColumnKind::Codes { levels },
             Self::Weekday => ColumnKind::Weekday,
             Self::Month { levels } => ColumnKind::Month { levels },
             Self::Role(role) => ColumnKind::Role(role),
@@ -224,7 +284,10 @@ impl TryFrom<WrittenColumn> for DescribedColumn {
     type Error = String;
 
     fn try_from(written: WrittenColumn) -> Result<Self, String> {
-        let WrittenColumn { name, kind, typical, clock } = written;
+        let WrittenColumn { name, kind, typical, clock, sign, gaps } = written;
+        if let Some(share) = gaps.filter(|share| !(0.0..=1.0).contains(share)) {
+            return Err(format!("column {name}: gaps is {share}; write a share from 0 to 1"));
+        }
         let starts_at_0 = matches!(
             kind,
             WrittenKind::Numeric { min: Some(0.0), .. }
@@ -237,7 +300,9 @@ impl TryFrom<WrittenColumn> for DescribedColumn {
         );
         let kind = kind.into_kind().map_err(|why| format!("column {name}: {why}"))?;
         let typical = typical.filter(|size| size.is_normal() && *size > 0.0);
-        Ok(Self(Column { name, kind }, ColumnTraits { starts_at_0, ends_at_0, typical, clock }))
+        let traits =
+            ColumnTraits { starts_at_0, ends_at_0, typical, clock, usual_sign: sign, gaps };
+        Ok(Self(Column { name, kind }, traits))
     }
 }
 

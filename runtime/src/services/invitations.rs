@@ -66,6 +66,16 @@ pub struct KnownService {
     pub root: Option<Vec<u8>>,
 }
 
+impl KnownService {
+    /// Returns whether an address names this service, with or without TLS.
+    #[must_use]
+    pub fn is_at(&self, url: &str) -> bool {
+        let [own, other] =
+            [self.url.as_str(), url].map(|url| url.split_once("://").map(|own| own.1));
+        own == other
+    }
+}
+
 /// The role of an invitee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]

@@ -143,9 +143,12 @@ impl AuthorityClients {
         for service in joining::services(&store).await? {
             http.trust(&service)?;
             take_line(&store, &service).await?;
-            if urls.len() < quorate_protocols::job::MAX_AUTHORITIES && !urls.contains(&service.url)
-            {
-                urls.push(service.url);
+            match urls.iter().position(|url| service.is_at(url)) {
+                Some(named) => urls[named] = service.url,
+                None if urls.len() < quorate_protocols::job::MAX_AUTHORITIES => {
+                    urls.push(service.url)
+                }
+                None => {}
             }
         }
         if urls.is_empty() || urls.len() > quorate_protocols::job::MAX_AUTHORITIES {

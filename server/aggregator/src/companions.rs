@@ -8,7 +8,7 @@ use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 
 use super::SharedAggregator;
-use crate::records::EARLIER_MODEL;
+use crate::records::{EARLIER_MODEL, EXPECTED_VALUES};
 
 pub(crate) async fn companions(
     State(aggregator): State<SharedAggregator>,
@@ -24,5 +24,8 @@ pub(crate) async fn companions(
     };
     let earlier = aggregator.store().get_record(EARLIER_MODEL, &job.to_string()).await?;
     let continues = earlier.and_then(|record| serde_json::from_slice(&record).ok());
-    Ok(Json(JobCompanions { waiting_changes, absent_parties, continues }))
+    let expected = aggregator.store().get_record(EXPECTED_VALUES, &job.to_string()).await?;
+    let expected = expected.and_then(|record| serde_json::from_slice(&record).ok());
+    let expected = expected.unwrap_or_default();
+    Ok(Json(JobCompanions { waiting_changes, absent_parties, continues, expected }))
 }

@@ -93,11 +93,6 @@ impl PrincipalDirectory for Aggregator {
         })
     }
 
-    fn before_closing(&self) -> BoxFuture<'_, Result<(), Problem>> {
-        // The aggregator knows its authorities by their keys, and parties by the lists of these.
-        Box::pin(std::future::ready(Ok(())))
-    }
-
     fn has_joined<'a>(
         &'a self,
         job: &'a str,
@@ -128,17 +123,11 @@ impl PrincipalDirectory for Aggregator {
     }
 }
 
-/// `POST /v1/invitations`: the line by which parties and authorities know this aggregator. It is no secret, but
-/// whoever hands it out expects others: from then on each needs a role.
+/// `POST /v1/invitations`: the line by which parties and authorities know this aggregator. It is no secret.
 pub(super) async fn invite(
     State(aggregator): State<SharedAggregator>,
 ) -> Answer<(StatusCode, Json<Vec<NewLine>>)> {
     let guard = &aggregator.guard;
-    let batch = guard.close(Batch::new());
-    if !batch.is_empty() {
-        guard.store().commit(batch).await?;
-    }
-    guard.closed();
     let line = InvitationLine::Address(guard.describe_service().await).to_text().to_string();
     Ok((StatusCode::CREATED, Json(vec![NewLine { name: None, line }])))
 }

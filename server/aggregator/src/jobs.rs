@@ -33,7 +33,7 @@ use serde_json::json;
 use super::PageQuery;
 use super::kinds::{MachineKind, Standing};
 use super::{Aggregator, SharedAggregator, accounts, directory, endings, evaluations, kept_models};
-use crate::records::EARLIER_MODEL;
+use crate::records::{EARLIER_MODEL, EXPECTED_VALUES};
 
 pub(crate) async fn create(
     State(aggregator): State<SharedAggregator>,
@@ -63,7 +63,7 @@ pub(super) async fn create_job(
     aggregator: &Aggregator,
     principal: &Principal,
     asker: &Asker,
-    draft: JobDraft,
+    mut draft: JobDraft,
     earlier: Option<EarlierModel>,
 ) -> Answer<Manifest> {
     let mut salt = [0; 16];
@@ -71,6 +71,7 @@ pub(super) async fn create_job(
     aggregator.authorities.follow().await;
     // The sealed edition is known only once every authority has answered.
     aggregator.authorities.all()?;
+    let expected = draft.expected.take().map(|own| json!(own).to_string().into_bytes());
     let job =
         draft.resolve(Services { sealed_edition: aggregator.authorities.find_sealed_edition() })?;
     let authorities = kept_models::choose_authorities(aggregator, job.workload()).await?;
@@ -87,6 +88,9 @@ pub(super) async fn create_job(
     if let Some(earlier) = earlier.filter(|_| manifest.workload.continued().is_some()) {
         let record = serde_json::to_vec(&earlier).map_err(|error| Problem::internal(&error))?;
         lease = lease.put_record(EARLIER_MODEL, &job.to_string(), record);
+    }
+    if let Some(record) = expected.filter(|_| manifest.workload.schema().is_some()) {
+        lease = lease.put_record(EXPECTED_VALUES, &job.to_string(), record);
     }
     kind.create(aggregator, manifest.clone(), directory::own(lease, &job, principal)).await?;
     aggregator.start(job, kind);

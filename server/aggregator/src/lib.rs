@@ -64,7 +64,6 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::MethodFilter;
 use futures_util::future::BoxFuture;
 use quorate_authority::backup::BackupReaders;
-use quorate_client::joining;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::fedv;
@@ -75,7 +74,7 @@ use quorate_runtime::clock::os_rng;
 use quorate_runtime::identity::load_or_create_identity;
 use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::invitations::ServiceKind;
-use quorate_runtime::store::{Batch, Store};
+use quorate_runtime::store::Store;
 use quorate_service::access::health::routes as health_routes;
 use quorate_service::access::rights::{Right, Routes};
 use quorate_service::access::{
@@ -308,11 +307,6 @@ async fn open_and_serve(
     // After the access checks, which record a restore.
     let log =
         ServiceLog::open(&store, (&config.tenant, &actor), Arc::clone(&own), Vec::new()).await?;
-    // Authorities that were joined by lines know their parties, and so does their aggregator.
-    if !joining::services(&store).await?.is_empty() {
-        store.commit(guard.close(Batch::new())).await?;
-        guard.closed();
-    }
     let vertical = Arc::new(Driver::new(store.clone(), keys.clone(), VERTICAL_JOB, actor.clone()));
     let driver = Arc::new(Driver::new(store.clone(), keys, ROUNDS_JOB, actor));
     let (tenant, urls) = (config.tenant.clone(), &config.authorities);

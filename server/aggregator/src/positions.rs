@@ -84,8 +84,7 @@ async fn exchange(
         aggregator.positions.must_stop.store(true, Ordering::SeqCst);
         aggregator.guard.set_confirmed(false);
         if let Some(behind) = behind {
-            // Only a closed service leaves positions, but the copy may be older than its first token.
-            store.commit(aggregator.guard.close(behind.mark_restored())).await?;
+            store.commit(behind.mark_restored()).await?;
         }
         bail!("it holds a later position");
     }

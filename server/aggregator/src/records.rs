@@ -16,6 +16,8 @@ pub(crate) const AUTHORITY_LINE: &str = "authority-line";
 pub(crate) const JOB_OWNER: &str = "job-owner";
 /// Kind of the records with the earlier model that a training continues from, as its creator named it, by job.
 pub(crate) const EARLIER_MODEL: &str = "earlier-model";
+/// Kind of the records with a job's key `expected` as JSON, by job.
+pub(crate) const EXPECTED_VALUES: &str = "expected-values";
 /// Kind of the record of a shared store with those who wait.
 pub(crate) const SEEKERS: &str = "seekers";
 /// Kind of the records of uploads under way or complete: header, then leaves.

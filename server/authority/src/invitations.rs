@@ -2,7 +2,7 @@
 
 use axum::body::Bytes;
 use axum::extract::State;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
 use quorate_protocols::json::from_json;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -24,8 +24,13 @@ const MAX_DAYS: u32 = 90;
 pub(super) async fn invite(
     State(authority): State<SharedAuthority>,
     Extension(principal): Extension<Principal>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Answer<(StatusCode, Json<Vec<NewLine>>)> {
+    let principal = match principal {
+        Principal::Anyone => authority.guard.require_operator(&headers).await?,
+        known => known,
+    };
     let asked: NewInvitation = from_json(&body)?;
     if !(1..=MAX_DAYS).contains(&asked.days) {
         let why = format!("the lifetime of an invitation must be 1 to {MAX_DAYS} days");
@@ -34,9 +39,6 @@ pub(super) async fn invite(
     authority.guard.detect_passthrough().await;
     let _one_at_a_time = authority.enrolling.lock().await;
     let (members, guard) = (authority.parties(), &authority.guard);
-    if guard.is_about_to_close() {
-        authority.keep_aggregator().await?;
-    }
     let names: Vec<Name> = match (&asked.name, asked.role) {
         (Some(name), _) => vec![name.clone()],
         (None, Invited::Aggregator) => vec![Name::new("aggregator")?],
@@ -69,7 +71,6 @@ pub(super) async fn invite(
         batch = batch.and(row).fact(act(guard, &principal, "party.invited", about));
         lines.push(NewLine { name: Some(name), line: line.to_text().to_string() });
     }
-    guard.store().commit(guard.close(batch)).await?;
-    guard.closed();
+    guard.store().commit(batch).await?;
     Ok((StatusCode::CREATED, Json(lines)))
 }

@@ -85,7 +85,7 @@ use quorate_runtime::internal::StoreOwner;
 use quorate_runtime::internal::joining;
 use quorate_runtime::internal::joining::Inheritance;
 use quorate_runtime::internal::open_accountant;
-use quorate_runtime::invitations::ServiceKind;
+use quorate_runtime::invitations::{KnownService, ServiceKind};
 use quorate_runtime::store::{Batch, Store};
 use quorate_service::access::health::routes as health_routes;
 use quorate_service::access::reject_removed;
@@ -237,13 +237,6 @@ impl PrincipalDirectory for Authority {
         Box::pin(std::future::ready(Err(refused)))
     }
 
-    fn before_closing(&self) -> BoxFuture<'_, Result<(), Problem>> {
-        Box::pin(async {
-            let _one_at_a_time = self.enrolling.lock().await;
-            Ok(self.keep_aggregator().await?)
-        })
-    }
-
     fn has_joined<'a>(&'a self, _: &'a str, _: &'a Name) -> BoxFuture<'a, Result<bool, Problem>> {
         Box::pin(std::future::ready(Ok(false)))
     }
@@ -324,8 +317,9 @@ async fn serve_store(
     http.identify(Subject::Authority(config.name.clone()), &keys.identity);
     let joined = joining::services(&store).await?;
     let joined = joined.into_iter().find(|service| service.kind == ServiceKind::Aggregator);
-    // What the operator gives at the start stands above what was joined before.
-    let named = setup.aggregator.clone().or_else(|| joined.filter(|_| config.aggregator.is_none()));
+    // Another aggregator that the operator gives at the start stands above the one that was joined before.
+    let is_named = |own: &KnownService| config.aggregator.as_ref().is_none_or(|url| own.is_at(url));
+    let named = setup.aggregator.clone().or_else(|| joined.filter(is_named));
     if let Some(aggregator) = &named {
         http.trust(aggregator)?;
     }

@@ -16,7 +16,6 @@ use quorate_runtime::clock::now_ms;
 use quorate_runtime::invitations::Invited;
 use quorate_runtime::store::{AuditRecord, Batch, Store};
 use quorate_service::access::{Invitations, Principal};
-use quorate_service::driver::Failure;
 use quorate_service::http::problem::Answer;
 use quorate_service::routes;
 use serde::{Deserialize, Serialize};
@@ -264,32 +263,6 @@ impl Authority {
         // Only the operator's invitation lets an aggregator go back to a version without tags.
         let batch = batch.del_record(TAGGING_AGGREGATOR, &hex::encode(entry.verify.0));
         self.change(batch, |members| members.aggregator = Some(entry.verify)).await
-    }
-
-    /// Goes on with the aggregator of the latest job, if none was invited. The caller holds `enrolling`.
-    ///
-    /// # Security
-    /// Until now everybody on this machine could have a job signed off, so this aggregator gains nothing. The operator is told,
-    /// and `quorate invite --aggregator` puts another one in its place.
-    pub(super) async fn keep_aggregator(&self) -> Result<(), Failure> {
-        if self.parties().aggregator.is_some() {
-            return Ok(());
-        }
-        let store = self.driver.store();
-        let mut latest = None;
-        for job in self.driver.jobs().await? {
-            let key = self.driver.read(&job, |machine| machine.manifest().aggregator).await?;
-            latest = latest.max(Some((store.last_step_ms(&job.to_string()).await?, key.0)));
-        }
-        for job in self.vertical.jobs().await? {
-            let key = self.vertical.read(&job, |machine| machine.manifest().aggregator).await?;
-            latest = latest.max(Some((store.last_step_ms(&job.to_string()).await?, key.0)));
-        }
-        let Some((_, key)) = latest else { return Ok(()) };
-        let key = VerifyKey(key);
-        let audit_event = self.fact("aggregator.kept", json!({ "key": hex::encode(key.0) }));
-        let batch = Batch::new().put_record(INVITED_AGGREGATOR, "", encode(&key)).fact(audit_event);
-        Ok(self.change(batch, |members| members.aggregator = Some(key)).await?)
     }
 
     pub(super) fn fact(&self, predicate: &str, body: serde_json::Value) -> AuditRecord {

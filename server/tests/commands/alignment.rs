@@ -77,7 +77,7 @@ fn a_manifest_without_the_alignment_fails_its_creator_and_warns_every_party() {
     let (mut world, authority) = deploy(&runtime, |_, body| {
         Some(
             str::from_utf8(&body)
-                .map_or(body.clone(), |job| job.replace("pad-vertical-3", "pad").into()),
+                .map_or(body.clone(), |job| job.replace("pad-vertical-4", "pad").into()),
         )
     });
     let said = world.fail(&format!("job create {FLAGS}"));

@@ -22,6 +22,7 @@ fn names(world: &ProcessDeployment, more: &str) -> Vec<String> {
 fn the_log_shows_who_did_what_and_when() {
     let mut world = ProcessDeployment::start();
     let job = world.create("one", 2, 1);
+    world.close("auth-1");
     create(&world, "anna", "--store auth-1");
     create(&world, "bert", "--token anna");
     world.run("token revoke bert --store auth-1");
@@ -69,7 +70,8 @@ fn the_log_shows_who_did_what_and_when() {
 
 #[test]
 fn all_tokens_of_a_person_who_leaves_are_revoked_together() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     create(&world, "anna", "--store auth-1");
     for (name, by) in [("spare", "anna"), ("deep", "spare"), ("reused", "anna")] {
         create(&world, name, &format!("--token {by}"));
@@ -114,8 +116,14 @@ fn the_documented_bounds_are_those_of_the_routes() {
     ] {
         for (bound, beyond) in [("minimum", -1), ("maximum", 1)] {
             let world = ProcessDeployment::start();
-            let ask = |method, path, body: &str| -> Value {
-                serde_json::from_str(&fetch(&world.authority, method, path, body).unwrap()).unwrap()
+            let token = std::fs::read_to_string(world.path("auth-1/operator.token")).unwrap();
+            let runtime = tokio::runtime::Runtime::new().unwrap();
+            let ask = |method: &str, path: &str, body: &str| -> Value {
+                let url = format!("{}{path}", world.authority);
+                let request = reqwest::Client::new().request(method.parse().unwrap(), url);
+                let answer = request.bearer_auth(token.trim()).body(body.to_owned()).send();
+                let body = runtime.block_on(async { answer.await?.text().await });
+                serde_json::from_str(&body.unwrap()).unwrap()
             };
             let described = ask("GET", "/v1/openapi.json", "");
             let days = described["components"]["schemas"][schema]["properties"]["days"][bound]
@@ -175,7 +183,8 @@ fn a_token_cannot_take_the_name_of_another_actor() {
 
 #[test]
 fn invitations_end_with_the_person_behind_a_revoked_token() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     create(&world, "anna", "--store auth-1");
     create(&world, "spare", "--token anna");
     world.run("invite bank --token spare");
@@ -186,7 +195,8 @@ fn invitations_end_with_the_person_behind_a_revoked_token() {
 
 #[test]
 fn a_copy_of_the_operator_token_ends_when_a_person_leaves() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     create(&world, "anna", "--store auth-1");
     for revoke in ["--person anna", "operator"] {
         std::fs::copy(world.path("auth-1/operator.token"), world.path("kept")).unwrap();
@@ -199,7 +209,8 @@ fn a_copy_of_the_operator_token_ends_when_a_person_leaves() {
 
 #[test]
 fn parties_that_were_invited_through_the_tokens_of_a_person_are_named() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     create(&world, "anna", "--store auth-1");
     create(&world, "ci", "--token anna");
     world.run_with("join --store ghost", &world.run("invite ghost --token ci"));

@@ -175,7 +175,8 @@ fn facts_are_sent_as_they_are_committed() {
 
 #[test]
 fn who_has_no_token_any_more_sees_no_further_facts() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
+    world.close("agg");
     let token = |arguments: &[&str]| {
         let mut command = quorate();
         command.arg("token").args(arguments).arg("--store").arg(world.path("agg"));
@@ -196,7 +197,8 @@ fn who_has_no_token_any_more_sees_no_further_facts() {
 
 #[test]
 fn only_the_creator_sees_a_model_and_its_quality() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
+    world.close("agg");
     for (name, role) in [("ana", "creator"), ("bob", "creator"), ("auditor", "observer")] {
         world.write(name, &world.run(&format!("token create {name} --role {role} --store agg")));
     }
@@ -254,7 +256,8 @@ mod external {
 
     #[test]
     fn a_job_is_created_and_followed_in_a_browser_that_sees_no_sum() {
-        let world = ProcessDeployment::start();
+        let mut world = ProcessDeployment::start();
+        world.close("agg");
         let token = |name: &str, role: &str| {
             let mut create = quorate();
             create.args(["token", "create", name, "--role", role, "--store"]);

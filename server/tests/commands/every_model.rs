@@ -128,12 +128,11 @@ fn every_scorer_names_other_units_signs_and_unreadable_rows_and_obeys_the_limit(
 }
 
 #[test]
-fn gaps_in_a_category_are_broken_only_if_no_bank_had_any() {
+fn gaps_in_a_category_are_broken_beyond_the_share_of_any_bank() {
     let world = copy_all_examples();
     let empty_from =
         |file, column, first| change_column(&read(&world, file), column, first, |_| String::new());
-    let last_row = read(&world, "bank-3-may.csv").lines().count() - 2;
-    world.write("bank-3-may.csv", &empty_from("bank-3-may.csv", "sex", last_row));
+    world.write("bank-3-may.csv", &empty_from("bank-3-may.csv", "sex", 100));
     world.run(&format!("train {BANKS} --exact --rounds 3"));
     world.run("model adapt model.json bank-1-may.csv --out adapted.json");
     world.write("known.csv", &empty_from("bank-1-june.csv", "sex", 10));

@@ -441,6 +441,7 @@ fn a_restore_revokes_the_tokens_that_the_provider_issued_before_it() {
 fn neither_a_recovery_nor_other_settings_readmit_a_person() {
     let [first, second] = ["none"; 2].map(TestProvider::start);
     let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     let own = "--store auth-1";
     let with = |provider: &TestProvider| {
         format!(

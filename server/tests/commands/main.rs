@@ -16,6 +16,7 @@ mod audit;
 mod bad_models;
 mod bound;
 mod budget;
+mod closed;
 mod console;
 mod crash;
 mod decisions;
@@ -30,6 +31,7 @@ mod job_keys;
 mod last_step;
 mod login;
 mod messages;
+mod misreadings;
 mod month_checks;
 mod monthly;
 mod monthly_windows;
@@ -129,6 +131,16 @@ impl ProcessDeployment {
             _ => self.testbed.authority(name).at(&self.authority),
         };
         service.with(arguments).serve();
+    }
+
+    /// Restarts one of the two services, which from now on needs credentials.
+    fn close(&mut self, name: &str) {
+        self.testbed.is_open = match name {
+            "agg" => |own| own != "agg",
+            _ => |own| own == "agg",
+        };
+        self.kill(name);
+        self.resume(name, "");
     }
 
     fn job(&self, arguments: &[&str]) -> Output {

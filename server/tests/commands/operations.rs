@@ -59,7 +59,7 @@ fn doctor_reports_a_store_that_accepts_no_writes() {
     let script = r#"trap '' XFSZ; echo $$ >pid; exec "$0" "$@" > >(cat) 2>&1"#;
     let mut command = isolated_command("bash");
     command.args(["-c", script, test_program(), "authority", "--name", "a", "--store", "a"]);
-    command.current_dir(world.folder());
+    command.args(["--enrolment", "open"]).current_dir(world.folder());
     world.serve_command("a", &mut command);
     world.run("doctor --store a");
     let pid = std::fs::read_to_string(world.path("pid")).unwrap();
@@ -110,8 +110,9 @@ fn a_backup_from_before_a_rotation_does_not_count() {
 
 #[test]
 fn a_deleted_job_and_the_job_of_another_creator_get_the_same_answer() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
     let job = world.create("deleted", 2, 1);
+    world.close("agg");
     for name in ["anna", "ben"] {
         world.write(name, &world.run(&format!("token create {name} --role creator --store agg")));
     }
@@ -126,9 +127,9 @@ fn a_deleted_job_and_the_job_of_another_creator_get_the_same_answer() {
 
 #[test]
 fn job_commands_accept_the_store_of_the_aggregator() {
-    let world = ProcessDeployment::start();
+    let mut world = ProcessDeployment::start();
     let job = world.create("listed", 2, 1);
-    world.run("token create anna --role creator --store agg");
+    world.close("agg");
     world.fail("job list");
     assert!(world.run("job list --store agg").contains("listed"));
     assert!(world.run(&format!("job show {job} --store agg")).contains("listed"));

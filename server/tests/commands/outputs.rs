@@ -10,7 +10,7 @@ use super::test_program;
 const INPUT: &str = "input";
 const CONTENT: &str = "a,b\n1,2\n";
 
-fn is_output(arg: &Arg) -> bool {
+pub(super) fn is_output(arg: &Arg) -> bool {
     arg.get_value_hint() == ValueHint::FilePath
 }
 
@@ -19,7 +19,10 @@ fn name_value(arg: &Arg) -> &str {
 }
 
 /// Lists each command with the words that call it.
-fn list_commands<'a>(command: &'a Command, words: &[String]) -> Vec<(Vec<String>, &'a Command)> {
+pub(super) fn list_commands<'a>(
+    command: &'a Command,
+    words: &[String],
+) -> Vec<(Vec<String>, &'a Command)> {
     let words = [words, &[command.get_name().to_owned()]].concat();
     let inner = command.get_subcommands().flat_map(|inner| list_commands(inner, &words));
     Vec::from_iter(inner.chain([(words.clone(), command)]))

@@ -203,7 +203,8 @@ fn the_readmes_files_score_alike_in_other_spellings_and_a_wrong_unit_is_named() 
     edit("new.csv", &|cells| cells[5] += ".0");
     assert_eq!(predict(""), (scores.clone(), said.clone()));
     edit("new.csv", &|cells| cells[9] = cells[9].replace('.', ""));
-    assert_says(&predict("").1, &["units.settlement_amount = 0.01"]);
+    let refusal = world.fail("predict model.json new.csv bank1.csv bank2.csv bank3.csv");
+    assert_says(&refusal, &["units.settlement_amount = 0.01"]);
     world.write("new.csv", &read(&world, "new.csv").replace("settlement_amount", "Cents"));
     world.write("own.toml", "rename.Cents = 'settlement_amount'\nunits.Cents = 0.01");
     assert_eq!(predict("--schema own.toml"), (scores, said));

@@ -30,6 +30,7 @@ fn is_suspended(world: &ProcessDeployment, token: &str) -> bool {
 #[test]
 fn tokens_in_a_backup_work_only_after_an_operator_keeps_them() {
     let mut world = ProcessDeployment::start();
+    world.close("agg");
     create(&world, "anna", "--store agg");
     create(&world, "bert", "--store agg");
     world.run("store backup --store agg --out copy");
@@ -57,6 +58,7 @@ fn a_token_fetches_one_file_that_restores_the_aggregator() {
     assert!(parties.iter_mut().all(ChildProcess::ends));
     let [reader, thief] =
         ["reader", "thief"].map(|key| world.run(&format!("backup --make-key {key}")));
+    world.close("agg");
     create(&world, "anna", "--store agg");
     let back_up = "backup --token anna --out agg.age";
     assert!(world.fail(back_up).contains("list no backup recipient"));
@@ -139,6 +141,7 @@ async fn a_backup_needs_the_uploads_of_a_running_job() {
 fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
     let mut world = ProcessDeployment::start();
     let job = world.create("waiting", 2, 1);
+    world.close("agg");
     ["anna", "bert"].iter().for_each(|name| create(&world, name, "--store agg"));
     world.kill("agg");
     run_shell(&world, "cp -a agg moved; cp -a agg old");
@@ -173,6 +176,7 @@ fn a_moved_aggregator_needs_a_review_only_if_it_lacks_a_revocation() {
 fn a_snapshot_of_an_unconfirmed_move_revives_no_token() {
     let mut world = ProcessDeployment::start();
     world.create("ready", 2, 1);
+    world.close("agg");
     create(&world, "anna", "--store agg");
     ["agg", "auth-1"].iter().for_each(|name| world.kill(name));
     run_shell(&world, "cp -a agg moved");
@@ -266,6 +270,7 @@ fn neither_a_random_key_nor_a_lost_database_replaces_an_authority() {
 #[test]
 fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
     let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     create(&world, "anna", "--store auth-1");
     world.write("invitation", &world.run("invite bank --store auth-1"));
     world.kill("auth-1");
@@ -286,6 +291,7 @@ fn a_copied_folder_loses_its_credentials_but_a_renamed_folder_does_not() {
 #[test]
 fn an_operator_declares_a_restore_that_keeps_the_files() {
     let mut world = ProcessDeployment::start();
+    world.close("agg");
     create(&world, "anna", "--store agg");
     world.kill("agg");
     world.resume("agg", "--store agg --witness guard");
@@ -353,6 +359,7 @@ fn a_party_that_is_behind_stops_before_a_job_counts_on_it() {
 fn a_suspended_job_is_shown_as_suspended() {
     let mut world = ProcessDeployment::start();
     let job = world.create("waiting", 2, 1);
+    world.close("agg");
     create(&world, "anna", "--store agg");
     world.run("store backup --store agg --out copy");
     world.kill("agg");
@@ -404,7 +411,10 @@ mod external {
         world.kill("agg");
         assert!(start_shared(&world, "store copy", (&database, &bucket)).ends());
         let address = world.aggregator.trim_start_matches("http://");
-        let serve = format!("aggregator --listen {address} --authority {}", world.authority);
+        let serve = format!(
+            "aggregator --enrolment open --listen {address} --authority {}",
+            world.authority
+        );
         let _running = start_shared(&world, &serve, (&database, &bucket));
         let after = run_job(&world, "after");
         assert!(world.fail("log receipt 1 --store agg").contains("NO_LOG"));
@@ -430,7 +440,10 @@ mod external {
         assert!(start_shared(&world, "store copy", (&live, &bucket)).ends());
         run_shell(&world, &format!("pg_dump -d '{live}' | psql -Xq -d '{copy}' >/dev/null"));
         let address = world.aggregator.trim_start_matches("http://");
-        let serve = format!("aggregator --listen {address} --authority {}", world.authority);
+        let serve = format!(
+            "aggregator --enrolment open --listen {address} --authority {}",
+            world.authority
+        );
         let delete = format!("job delete {job} --yes");
         let start = |database| {
             run_shell(&world, "rm -r agg");
@@ -455,6 +468,7 @@ mod external {
         let (mut world, bucket, server) =
             (ProcessDeployment::start(), Bucket::start(), Postgres::start());
         let (first, second) = (server.database(), server.database());
+        world.close("agg");
         create(&world, "anna", "--store agg");
         world.kill("agg");
         assert!(start_shared(&world, "store copy", (&first, &bucket)).ends());

@@ -74,9 +74,9 @@ async fn until(mut done: impl AsyncFnMut() -> bool) {
     panic!("waited in vain");
 }
 
-fn closed() -> AccessSetup {
+fn open() -> AccessSetup {
     let mut setup = AccessSetup::default();
-    setup.enrolment = Some(Enrolment::Invited);
+    setup.enrolment = Some(Enrolment::Open);
     setup
 }
 
@@ -171,10 +171,10 @@ async fn every_route_is_for_the_roles_of_the_stored_table() {
     let dir = tempfile::tempdir().unwrap();
     let [auth, agg, bank] = ["auth", "agg", "bank"].map(|name| dir.path().join(name));
     let auth_keys = identity(&auth, "authority").await;
-    let authority = run_authority(&auth, closed()).await;
+    let authority = run_authority(&auth, AccessSetup::default()).await;
     join(&agg, &[authority.invite("aggregator", None).await]).await;
     let agg_keys = identity(&agg, "aggregator").await;
-    let aggregator = run_aggregator(&agg, Vec::new(), closed()).await;
+    let aggregator = run_aggregator(&agg, Vec::new(), AccessSetup::default()).await;
     let address = aggregator.invite("party", None).await;
     join(&bank, &[address, authority.invite("party", Some("bank-1")).await]).await;
     let bank_keys = identity(&bank, "bank-1").await;
@@ -329,13 +329,9 @@ fn vary_numbers(body: &Value) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_number_from_a_caller_gives_status_500() {
     let dir = tempfile::tempdir().unwrap();
-    let authority = run_authority(&dir.path().join("auth"), AccessSetup::default()).await;
-    let aggregator = run_aggregator(
-        &dir.path().join("agg"),
-        vec![authority.url.clone()],
-        AccessSetup::default(),
-    )
-    .await;
+    let authority = run_authority(&dir.path().join("auth"), open()).await;
+    let aggregator =
+        run_aggregator(&dir.path().join("agg"), vec![authority.url.clone()], open()).await;
     let sum = json!({ "title": "t", "max_parties": 3, "quorum": 3, "sum": { "dim": 1, "max_abs": 9, "rounds": 1 } });
     let mut job = String::new();
     until(async || {
@@ -411,52 +407,10 @@ async fn no_number_from_a_caller_gives_status_500() {
     assert!(count > 1000 && faults.is_empty(), "{count} requests:\n{}", faults.join("\n"));
 }
 
-/// Services on loopback admit everybody until the first invitation or token, which must take nothing from those who used them.
-#[tokio::test(flavor = "multi_thread")]
-async fn the_first_invitation_takes_neither_the_aggregator_nor_its_jobs_away() {
-    let dir = tempfile::tempdir().unwrap();
-    let [auth, agg] = ["auth", "agg"].map(|name| dir.path().join(name));
-    let authority = run_authority(&auth, AccessSetup::default()).await;
-    let aggregator =
-        run_aggregator(&agg, vec![authority.url.clone()], AccessSetup::default()).await;
-    let job = json!({
-        "title": "t", "max_parties": 3, "quorum": 3, "sum": { "dim": 1, "max_abs": 9, "rounds": 1 },
-    });
-    // Until the authority has signed it off.
-    let begun = async || {
-        let mut id = String::new();
-        until(async || {
-            let made = aggregator.post("/v1/jobs", job.clone()).await;
-            id = made["job"].as_str().unwrap_or_default().to_owned();
-            !id.is_empty()
-        })
-        .await;
-        let package = format!("{}/v1/jobs/{id}/package", aggregator.url);
-        until(async || {
-            let asked = Client::new().get(&package).bearer_auth(&aggregator.operator).send().await;
-            asked.unwrap().status().is_success()
-        })
-        .await;
-        id
-    };
-    let earlier = begun().await;
-    authority.invite("party", Some("bank-1")).await;
-    begun().await;
-
-    let sums = format!("{}/v1/jobs/{earlier}/view?results=0", aggregator.url);
-    let stranger = aggregator.token("stranger", "creator").await;
-    assert!(!admits(&sums, "GET", None).await && !admits(&sums, "GET", Some(&stranger)).await);
-    assert!(admits(&sums, "GET", Some(&aggregator.operator)).await);
-    let asked = json!({ "name": "heir", "role": "creator", "days": 1, "earlier_jobs": true });
-    let heir = aggregator.post("/v1/tokens", asked).await["line"].as_str().unwrap().to_owned();
-    assert!(admits(&sums, "GET", Some(&heir)).await);
-    assert!(!admits(&sums, "GET", Some(&aggregator.operator)).await);
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stream_ends_with_the_token_that_opened_it() {
     let dir = tempfile::tempdir().unwrap();
-    let authority = run_authority(dir.path(), closed()).await;
+    let authority = run_authority(dir.path(), AccessSetup::default()).await;
     let watch = async |token: &str| {
         let request = Client::new().get(format!("{}/v1/events", authority.url)).bearer_auth(token);
         let mut answer = request.send().await.unwrap();

@@ -80,7 +80,7 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     let state = model["state"].to_string();
     assert_eq!(state.matches("\"hessian\":").count(), state.matches("\"hessian\":0,").count());
 
-    // The root of a tree covers all of a bank's rows, and 1 for each leaf.
+    // The root of a tree covers all of a bank's rows, and 1 for each leaf. Without a bank's counts, it covers nothing.
     for (flags, rows) in [
         ("bank-0.json", 1000),
         ("bank-2.json", 1200),
@@ -94,21 +94,24 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
         assert_eq!(report["own_covers"], rows > 0);
         assert_eq!(text(&done.stderr).contains("own rows"), rows > 0);
         assert_eq!(file["learner"]["attributes"]["quorate_covers"].is_string(), rows > 0);
-        assert_eq!(file == model["xgboost"], rows == 0);
         let tree = &file["learner"]["gradient_booster"]["model"]["trees"][0];
         let leaves = tree["parents"].as_array().unwrap().len().div_ceil(2);
-        assert_eq!(tree["sum_hessian"][0], (rows + leaves) as f64);
+        assert_eq!(tree["sum_hessian"][0], if rows == 0 { 0 } else { rows + leaves } as f64);
     }
-    let [own, plain] = ["bank-0", "shared"].map(|file| {
-        let flags = format!("--precision 0.7 --contributions {file}.why --out alerts.csv");
-        let said = run_loudly(&world, &format!("predict {file}.json bank-0.csv {flags}"));
+    let advice = "gives no reasons without the counts of a bank's rows";
+    for (file, has_covers) in [("bank-0", true), ("shared", false)] {
+        let line = format!("predict {file}.json bank-0.csv --precision 0.7 --out alerts.csv");
+        let said = run_loudly(&world, &line);
         let note = "with noise, so these figures are approximate: with few cases, the average \
                     precision can be far off, and a mean squared error misses the few largest errors";
         assert_says(&said, &[note]);
-        assert_eq!(said.contains("weigh all leaves equally"), file == "shared", "{said}");
-        std::fs::read_to_string(world.path(&format!("{file}.why"))).unwrap()
-    });
-    assert!(own != plain && own.lines().count() == plain.lines().count());
+        assert_eq!(said.contains(advice), !has_covers, "{said}");
+        let alerts = std::fs::read_to_string(world.path("alerts.csv")).unwrap();
+        assert_eq!(alerts.contains("reasons"), has_covers, "{alerts}");
+    }
+    world.run("predict bank-0.json bank-0.csv --contributions why.csv");
+    assert_says(&world.fail("predict shared.json bank-0.csv --contributions none.csv"), &[advice]);
+    assert!(!world.path("none.csv").exists());
 
     let card = world.run("card bank-0.json");
     assert_says(

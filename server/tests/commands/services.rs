@@ -109,7 +109,8 @@ fn a_store_is_measured_and_copied_while_its_service_runs_and_old_jobs_are_erased
 
     world.kill("agg");
     let listed = |store: &Path, more: &[&str]| {
-        let role = [&["aggregator", "--authority", &world.authority], more].concat();
+        let role = [&["aggregator", "--enrolment", "open", "--authority", &world.authority], more]
+            .concat();
         let ((running, address), job) = (serve(&role, store), job.clone());
         (running, move || get(&address, "/v1/jobs", "none").contains(&job))
     };

@@ -307,7 +307,7 @@ fn a_unit_is_doubted_by_firm_medians_only() {
         let rows = format!("sparse,amount,y\n{}", String::from_iter((0..rows).map(row)));
         std::fs::write(folder.path().join(format!("{bank}.csv")), rows).unwrap();
     }
-    let script = "for bank in 0 1 2; do quorate schema infer $bank.csv --target y >$bank.toml; done; quorate schema check ?.toml";
+    let script = "for bank in 0 1 2; do quorate schema infer $bank.csv --target y >$bank.toml; done; ! quorate schema check ?.toml";
     let (_, said) = run_script(script, folder.path());
     assert!(said.contains("units.amount = 0.01") && !said.contains("units.sparse"), "{said}");
 }

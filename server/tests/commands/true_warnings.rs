@@ -110,12 +110,24 @@ fn a_training_names_true_causes_and_each_file_in_its_own_script() {
             },
         );
     }
-    let said = run_loudly(&world, "train Süd.csv 銀行.csv बैंक.csv --target धोखे --model bayes");
+    let train = "train Süd.csv 銀行.csv बैंक.csv --target धोखे --model bayes";
     assert_says(
-        &said,
+        &world.fail(train),
         &[
             "add to 銀行.toml: units.\"रकम में\" = 0.01",
             "बैंक: column fee: its numbers are negative in this file",
+        ],
+    );
+    for (bank, line) in [("Süd", ""), ("銀行", "units.\"रकम में\" = 0.01"), ("बैंक", "units.fee = -1")]
+    {
+        let schema = world.run(&format!("schema infer {bank}.csv --target धोखे"));
+        world.write(&format!("{bank}.toml"), &format!("{line}\n{schema}"));
+    }
+    let schemas = "--schema Süd.toml --schema 銀行.toml --schema बैंक.toml";
+    let said = run_loudly(&world, &format!("{train} {schemas}"));
+    assert_says(
+        &said,
+        &[
             "only Süd lists Filiale, and only Süd does not list branch",
             "column typology: it alone gives धोखे away",
             "\"हैं\" is the positive class",
@@ -173,7 +185,7 @@ fn counts_and_durations_identify_nobody_and_merged_spellings_are_named() {
     });
     let said = run_loudly(&world, "schema infer a.csv --target fraud --categorical version");
     assert!(!said.contains("left out"), "{said}");
-    assert_says(&said, &["\"1.1\" and \"1.10\" count as one", "\"A\" and \"a\" count as one"]);
+    assert_says(&said, &["levels = [\"1.1\", \"1.10\", \"2\"]", "\"A\" and \"a\" count as one"]);
 
     let columns = r#"columns = [
         { name = "grade", kind = { category = { levels = ["A", "a"] } } },

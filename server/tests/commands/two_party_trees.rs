@@ -49,7 +49,7 @@ fn two_parties_train_trees_only_with_consent() {
     assert_eq!(std::fs::read_to_string(scores).unwrap().lines().count(), 41);
 }
 
-/// If the format were inferred from the column, the label `1,5` would turn every other label, such as `2.037`, into thousands.
+/// If a party inferred the format from the column, the label `1,5` would turn every other label, such as `2.037`, into thousands.
 #[test]
 fn one_label_does_not_change_how_the_other_noised_labels_are_read() {
     let world = ProcessDeployment::start();
@@ -72,8 +72,14 @@ fn one_label_does_not_change_how_the_other_noised_labels_are_read() {
             "columns = [{ name = 'x', kind = { numeric = { offset = 0.0, scale_log2 = 7 } } }]\n";
     }
     world.write("job.toml", &job);
+    let refused = world.run("job create job.toml");
+    assert!(!world.spawn("lender", &lender, &["--job", refused.trim()]).ends());
+    assert!(
+        world.said("lender", "line 3, column loss") && world.said("lender", "Nothing was sent")
+    );
+
     let (job, scores) = (world.run("job create job.toml"), world.path("scores.csv"));
-    let flags = ["--job", job.trim(), "--scores", scores.to_str().unwrap()];
+    let flags = ["--job", job.trim(), "--scores", scores.to_str().unwrap(), "--decimal", "comma"];
     let mut parties = [
         world.spawn("lender", &lender, &flags),
         world.spawn("bureau", &others, &["--job", job.trim(), "--seen-alone"]),
@@ -83,6 +89,5 @@ fn one_label_does_not_change_how_the_other_noised_labels_are_read() {
     let scores = std::fs::read_to_string(scores).unwrap();
     let read = |line: &str| line.split(',').nth(1).unwrap().parse::<f64>().unwrap();
     let losses: Vec<f64> = scores.lines().skip(1).map(read).collect();
-    assert!(losses.len() == 20 && losses.iter().all(|loss| *loss < 100.0), "{scores}");
-    assert!(world.said("lender", "--decimal comma"), "{}", world.log("lender"));
+    assert!(losses.len() == 20 && losses.iter().all(|loss| *loss > 1000.0), "{scores}");
 }

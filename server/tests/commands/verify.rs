@@ -57,6 +57,8 @@ fn verify(world: &ProcessDeployment) -> (i32, Vec<String>, Value) {
 fn the_manual_answers_an_auditors_four_questions() {
     let mut world = ProcessDeployment::start();
     run_job(&world, "totals");
+    world.until(|| world.run("log receipt 2 --store auth-1").contains("/bank-3"));
+    world.close("auth-1");
     world.write("anna", &world.run("token create anna --role operator --store auth-1"));
     world.run("party remove bank-3 --token anna");
     let printed: String =

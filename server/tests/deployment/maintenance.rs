@@ -79,6 +79,7 @@ fn finish(world: &mut Testbed, kind: WorkloadKind, job: &str, data: &str) {
 #[test]
 fn stores_that_finished_every_kind_of_job_survive_every_maintenance_command() {
     let mut world = Testbed::new(test_program());
+    world.is_open = |_| false;
     let urls = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
     let each_authority = "for own in auth-1 auth-2; do";
     run_script(

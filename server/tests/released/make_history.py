@@ -2,6 +2,7 @@
 
     python3 make_history.py path/to/quorate history
     python3 make_history.py path/to/quorate positions
+    python3 make_history.py path/to/quorate expected-values
     python3 make_history.py path/to/quorate postgres EMPTY_DATABASE_URL
     python3 make_history.py path/to/quorate replicas EMPTY_DATABASE_URL   # needs rclone
 
@@ -584,6 +585,33 @@ def make_positions(program: str) -> Deployment:
     return fleet
 
 
+def make_expected_values(program: str) -> Deployment:
+    """Leaves a training with the expected values of its schema, and with levels that are fractions."""
+    fleet = Deployment(program, 24790, ["auth-1"])
+    with fleet:
+        fleet.serve("auth-1")
+        fleet.connect_aggregator()
+        fleet.add_analyst()
+        fleet.enrol(*BANKS)
+        for bank in range(3):
+            rows = (
+                f"{1 + bank + row % 7},{['1.1', '1.10'][row % 2]},{row % 2}\n" for row in range(60)
+            )
+            Path(f"codes-{bank}.csv").write_text("amount,version,y\n" + "".join(rows))
+        Path("schema.toml").write_text(fleet.run("schema infer codes-0.csv --target y"))
+        flags = "--train schema.toml --parties 3 --exact --rounds 1 --token analyst.token"
+        job = fleet.jobs["codes"] = fleet.run(f"job create {flags}").strip()
+        fleet.complete("codes", BANKS, "codes", "--seen-alone")
+        fleet.run(f"job result {job} --token analyst.token --out expected/model.json")
+        fleet.run("predict expected/model.json codes-0.csv --out expected/scores.csv")
+    for bank in BANKS:
+        shutil.rmtree(bank)
+    for table in Path().glob("*.csv"):
+        if table.name != "codes-0.csv":
+            table.unlink()
+    return fleet
+
+
 def pack(fixture: Path) -> None:
     """Packs the current folder, without logs and without the free pages of its stores."""
     for store in Path().rglob("store.sqlite"):
@@ -599,6 +627,7 @@ def main(program: str, name: str, *database: str) -> None:
         "postgres": make_postgres,
         "replicas": make_replicas,
         "positions": make_positions,
+        "expected-values": make_expected_values,
     }[name]
     program = os.path.abspath(program)
     with tempfile.TemporaryDirectory() as folder, chdir(folder):

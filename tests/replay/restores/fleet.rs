@@ -18,6 +18,7 @@ use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::Name;
 use quorate_runtime::identity::load_or_create_identity;
 use quorate_runtime::store::{Batch, Store};
+use quorate_server::access::Enrolment;
 use quorate_server::authority::recovery::recover;
 use quorate_tests::testbed::in_process::ServiceRole;
 use serde_json::{Value, json};
@@ -116,7 +117,10 @@ impl<'a> Fleet<'a> {
             _ => return self.start_party(at, self.tasks[at]),
         };
         let listener = TcpListener::from_std(self.listeners[at].try_clone()?)?;
-        let serve = role.run(self.folder.join(NAMES[at]), listener);
+        let needs_token =
+            at == AGGREGATOR && matches!(self.stake, Stake::Token | Stake::CancelledJob);
+        let enrolment = if needs_token { Enrolment::Invited } else { Enrolment::Open };
+        let serve = role.run_with(enrolment, self.folder.join(NAMES[at]), listener);
         self.running[at] = Some(world::spawn_in(self.processes[at], serve));
         sleep(4 * PAUSE).await;
         Ok(())

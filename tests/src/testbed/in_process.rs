@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
+use quorate_server::access::{AccessSetup, Enrolment};
 use quorate_server::http::{Access, Limits};
 use quorate_server::{aggregator, authority};
 use tokio::net::TcpListener;
@@ -29,6 +30,18 @@ pub enum ServiceRole {
 impl ServiceRole {
     /// Runs the service until it fails or its task is aborted. It accepts every local caller.
     pub async fn run(self, store: PathBuf, listener: TcpListener) -> anyhow::Result<()> {
+        self.run_with(Enrolment::Open, store, listener).await
+    }
+
+    /// As [`ServiceRole::run`], for the callers that `enrolment` admits.
+    pub async fn run_with(
+        self,
+        enrolment: Enrolment,
+        store: PathBuf,
+        listener: TcpListener,
+    ) -> anyhow::Result<()> {
+        let mut setup = AccessSetup::default();
+        setup.enrolment = Some(enrolment);
         let (tenant, access) = (Name::new(TENANT)?, Access::Loopback);
         match self {
             Self::Authority { name, minimums, max_epsilon, aggregator } => {
@@ -42,13 +55,13 @@ impl ServiceRole {
                     access,
                     limits: Limits::default(),
                 };
-                authority::run(config, listener, pending()).await
+                authority::serve(config, setup, listener, pending()).await
             }
             Self::Aggregator { authorities } => {
                 let limits = aggregator::limits();
                 let config =
                     aggregator::AggregatorConfig { tenant, store, authorities, access, limits };
-                aggregator::run(config, listener, pending()).await
+                aggregator::serve(config, setup, listener, pending()).await
             }
         }
     }

@@ -109,6 +109,8 @@ pub struct Testbed {
     pub program: PathBuf,
     /// The URL that later commands use by default.
     pub aggregator_url: Option<String>,
+    /// Says by its name whether a service admits everybody. By default all do.
+    pub is_open: fn(&str) -> bool,
     is_seeded: bool,
     // Declared before the folder, so that the processes end before it is removed.
     running: BTreeMap<String, ChildProcess>,
@@ -121,6 +123,7 @@ impl Testbed {
         Self {
             program: program.into(),
             aggregator_url: None,
+            is_open: |_| true,
             is_seeded: true,
             running: BTreeMap::new(),
             dir,

@@ -5,7 +5,8 @@ use std::process::Command;
 
 use super::{Testbed, fetch, wait_until};
 
-/// A service before its start. Unless its arguments say otherwise, its store has its name, and it listens on a free port.
+/// A service before its start. Unless its arguments say otherwise, its store has its name, it listens on a free port,
+/// and it is open.
 #[derive(Debug)]
 #[must_use = "`serve` starts the service"]
 pub struct ServiceBuilder<'a> {
@@ -63,6 +64,10 @@ impl ServiceBuilder<'_> {
     /// because tests restart it while they are away.
     pub fn serve(mut self) -> String {
         let is_new_aggregator = self.has_flag("--authority") && !self.has_flag("--listen");
+        let names_access = self.has_flag("--enrolment") || self.has_flag("--oidc-issuer");
+        if !names_access && (self.testbed.is_open)(&self.name) {
+            self.command.args(["--enrolment", "open"]);
+        }
         if !self.has_flag("--store") {
             self.command.arg("--store").arg(self.testbed.path(&self.name));
         }

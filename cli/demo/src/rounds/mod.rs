@@ -177,7 +177,7 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let frozen = followed.frozen().await?;
     let mut value_noise = Vec::new();
     if followed.manifest().is_sealed() {
-        let rounds = SealedCourse::fetch(&fleet.aggregator.url()?, followed.id()).await?;
+        let rounds = SealedCourse::fetch(&fleet.reach_aggregator()?.into(), followed.id()).await?;
         fleet.aggregator.kill();
         fleet.authorities.clear();
         let stores =

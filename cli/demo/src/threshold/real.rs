@@ -66,8 +66,8 @@ pub(super) async fn run(
     };
     watch(&mut fleet, &mut FaultSchedule::default(), &mut followed, &mut course, STALL).await?;
     let seconds = begun.elapsed().as_secs_f64();
-    let authority = fleet.authorities.first().context("no authority")?.url()?;
-    let spent = AggregatorClient::at(&authority)?.spent(plan.delta).await?;
+    let authority = fleet.observe(fleet.authorities.first().context("no authority")?)?;
+    let spent = AggregatorClient::from(authority).spent(plan.delta).await?;
     let spent = spent.into_iter().find(|spent| spent.data_set.as_str() == DATA_SET);
     drop(fleet);
 

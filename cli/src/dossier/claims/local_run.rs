@@ -2,7 +2,7 @@
 
 use quorate_client::api::Evaluation;
 
-use super::{ClaimSection, ClaimSupport, Dossier, ITSELF, quality};
+use super::{ClaimSection, ClaimSupport, Dossier, ITSELF, RUN_JOB, logs, quality};
 use crate::gains::GainTable;
 
 /// The claims whose value is a hash.
@@ -42,12 +42,17 @@ impl Dossier {
             part.table(&title, ClaimSupport::Stated, &quality::header("data"), rows);
             plots.evaluation = Some(known.clone());
         }
+        // The services and their logs are deleted with the run.
+        self.parts.retain(|part| part.title != logs::ENTRIES);
         let mut hashes = ClaimSection::new("Hashes");
         for ClaimSection { claims, .. } in &mut self.parts {
             hashes
                 .claims
                 .extend(claims.extract_if(.., |claim| HASHES.contains(&claim.name.as_str())));
             claims.retain(|claim| !has_quality || claim.name != quality::UNKNOWN);
+            for claim in claims.iter_mut().filter(|claim| claim.by.starts_with(RUN_JOB)) {
+                "this training has not measured it".clone_into(&mut claim.by);
+            }
         }
         self.parts.retain(|part| !part.claims.is_empty() || !part.tables.is_empty());
         self.parts.insert(0, part);

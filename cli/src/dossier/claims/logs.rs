@@ -12,6 +12,9 @@ use quorate_runtime::service::Service;
 use super::{AGGREGATOR, ClaimSection, ClaimSupport, Dossier, MANIFEST};
 use quorate_aggregator::ResultEntry;
 
+/// The title of the section that refers to the entries of a job.
+pub(super) const ENTRIES: &str = "Verifiable log";
+
 const LOGS: &str = "the cosigned logs of the services";
 const NO_SET: &str = "the logs contain no released set of this job";
 
@@ -251,7 +254,7 @@ impl Dossier {
 
     /// Adds the entries of the aggregator's log that prove the results of a job.
     pub(in crate::dossier) async fn add_entries(&mut self, client: &Service, job: &str) {
-        let mut part = ClaimSection::new("Verifiable log");
+        let mut part = ClaimSection::new(ENTRIES);
         let entries = client.json::<Vec<ResultEntry>>(&format!("/v1/jobs/{job}/entries")).await;
         let entries = entries.unwrap_or_default();
         match entries.first().zip(entries.last()) {
@@ -266,7 +269,10 @@ impl Dossier {
                 }
                 part.stated(
                     "Check of all rounds",
-                    format!("run `quorate verify --job {job:.12}`"),
+                    format!(
+                        "with each service's exported log in the folder logs, and a bank's policy in policy.toml, run `quorate \
+                         verify logs/* --policy policy.toml --job {job:.12}`"
+                    ),
                     AGGREGATOR,
                 );
             }

@@ -21,6 +21,8 @@ use serde_json::Value;
 pub(crate) use self::local_run::LocalRun;
 use super::sources::{CheckedJob, Sources};
 use crate::card::{describe_trust, holds, parties, spent, trees_from};
+use crate::job::from_schema::is_reachable;
+use crate::job_ids::short;
 
 /// What only people know.
 #[derive(Clone, Debug, Default, Args)]
@@ -177,6 +179,18 @@ impl Dossier {
     }
 }
 
+/// Begins the advice that needs the services and stores of a deployment.
+const RUN_JOB: &str = "run `quorate job result";
+
+/// Returns the commands that create a job on the model of a `training`, with these `flags`.
+fn suggest_job(training: &CheckedJob, flags: &str) -> String {
+    format!(
+        "{RUN_JOB} {} --out model.json`, and then `quorate job create {flags} --parties {}`",
+        short(&training.status.job),
+        training.manifest.max_parties
+    )
+}
+
 /// When something happened, by the aggregator's clock.
 fn time(ms: Option<u64>) -> String {
     ms.map_or_else(|| "not known".to_owned(), |ms| format_time(ms / 1000))
@@ -301,7 +315,10 @@ fn data(
     if let Some(note) = model.describe_earlier_tables() {
         part.stated("Tables of an earlier job", note, AGGREGATOR);
     }
-    part.proved("Row limit per party", manifest.workload.max_table_rows(), MANIFEST);
+    let most_rows = manifest.workload.max_table_rows();
+    if is_reachable(most_rows, manifest.max_parties) {
+        part.proved("Row limit per party", most_rows, MANIFEST);
+    }
     let limit = rows.and_then(|rows| RowLimit::of_result(model, rows));
     if let Some(notice) = limit.and_then(|limit| limit.notice()) {
         part.proved("Effect of the row limit", notice, MANIFEST);
@@ -464,8 +481,8 @@ fn leaks(
         part.proved(&title, format!("epsilon is at least {:.2}{alarm}", found.epsilon), SUMS);
     }
     if !audited {
-        let how = "to measure what attacks can reveal, run quorate job create --audit";
-        part.unknown("Whether the model reveals who was in the training data", how);
+        let how = suggest_job(training, "--audit model.json");
+        part.unknown("Whether the model reveals who was in the training data", &how);
     }
     Ok(part)
 }

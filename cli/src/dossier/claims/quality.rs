@@ -7,7 +7,7 @@ use quorate_client::learn::evaluate::{
     Findings, GroupStanding, ImpactVerdict, alert_score, list_impact_intervals,
 };
 
-use super::{AGGREGATOR, ClaimSection, ClaimSupport, MANIFEST, SUMS, Sources};
+use super::{AGGREGATOR, ClaimSection, ClaimSupport, MANIFEST, SUMS, Sources, suggest_job};
 use crate::card::NOISY_FIGURES;
 use crate::dossier::sources::CheckedJob;
 use crate::drift::NO_CHANGE_FOUND;
@@ -100,8 +100,7 @@ pub(super) fn parts(
         }
     }
     if quality.tables.is_empty() {
-        let how = "train with --validation-fraction, or evaluate the model (quorate job create --evaluate)";
-        quality.unknown(UNKNOWN, how);
+        quality.unknown(UNKNOWN, &suggest_job(training, "--evaluate model.json"));
     }
     if first.is_some() {
         let why = "nothing proves that the rows are new. If a party supplies rows that it used for training, its \
@@ -109,12 +108,12 @@ pub(super) fn parts(
         quality.unknown("Whether the evaluation rows are new to the model", why);
     }
     if changes.claims.is_empty() && changes.tables.is_empty() {
-        let how = "evaluate the model again later, or by month (quorate job create --evaluate --by date=…)";
-        changes.unknown("Changes over time", how);
+        let how = suggest_job(training, "--evaluate model.json") + ", in each month";
+        changes.unknown("Changes over time", &how);
     }
     if !has_own_groups {
-        let how = "to compare groups, run quorate job create --evaluate --group COLUMN";
-        groups.unknown("Groups of people", how);
+        let how = suggest_job(training, "--evaluate model.json") + " with --group and a category";
+        groups.unknown("Groups of people", &how);
     }
     Ok([quality, changes, groups])
 }

@@ -138,7 +138,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
     let title = "Decisions by group, compared with the largest group";
     let is_attributed = |(at, _): (usize, &str)| page[..at].ends_with(": ");
     assert!(page.contains(title) && page.match_indices(title).all(is_attributed));
-    for how in ["add it with --purpose", "--evaluate --group", "create --audit", "again later"] {
+    for how in ["add it with --purpose", "with --group", "create --audit", "in each month"] {
         assert!(page.contains(how), "{how}");
     }
 }

@@ -10,7 +10,7 @@ from os import PathLike
 from pathlib import Path
 from typing import Any
 
-from . import _core, binary
+from . import _core, _local_access, binary
 from .jobs import Average, Continue, JobSpec, Sum, with_old_keys
 
 #: Seconds between looks at a job.
@@ -41,9 +41,12 @@ class Aggregator:
     """A client that creates and monitors jobs.
 
     `url` is the aggregator's address. You can omit it if you pass a `token`, the output of `quorate token create`.
+    The services of this process's `local()` need none.
     """
 
     def __init__(self, url: str | None = None, token: str | None = None) -> None:
+        if token is None and url in _local_access.running:
+            token = _local_access.running[url].token
         self._service = _core.Service(url, token and token.strip())
         self._url = url or "http://127.0.0.1:7100"
         self._token = (token or "").strip()
@@ -84,7 +87,9 @@ class Aggregator:
         prefers_rules = isinstance(spec, JobSpec)
         if isinstance(spec, JobSpec):
             written = spec._written_tree_keys()
-            spec = spec._format() | spec.to_dict()
+            keys = spec._format() | spec.to_dict()
+            expected = spec._find_expected()
+            spec = {"expected": expected} | keys if expected else keys
         elif not isinstance(spec, Mapping):
             file = Path(spec).expanduser().read_text(encoding="utf-8")
             text, note = _core.read_job(file)

@@ -12,12 +12,12 @@ enough if the party has run `quorate join`. Otherwise also set `quorate-name`, `
 `quorate-authorities` (comma-separated addresses). `quorate-weighted-by` names the metric that holds the number of rows;
 the default is `num-examples`, and it must equal the strategy's `weighted_by_key`. With two banks, each learns the
 other's mean, so both must set `quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by
-commas, so that the server cannot leave one out. `quorate-clip` is the only `clip` that the bank accepts.
+commas, so that the server cannot leave one out. The bank accepts only the `clip` of its first run, or `quorate-clip`.
 Every other argument of `Party` is a key too, such as `quorate-store-key`, `quorate-rollback-guard` or `quorate-min-k`.
 The server chooses the jobs, but none of these settings.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
-machine, with one worker per node, and its services must accept parties without invitations, as those of `local()` do.
+machine, with one worker per node, and its services must be those of the server's `local()`, or open.
 
 Quorate sends no telemetry. To stop Flower's, set `FLWR_TELEMETRY_ENABLED=0` and `FLWR_DISABLE_UPDATE_CHECK=1`.
 
@@ -54,11 +54,13 @@ from flwr.serverapp import Grid
 from flwr.serverapp.strategy import Result, Strategy
 from flwr.serverapp.strategy.strategy_utils import aggregate_metricrecords
 
-from . import _core
+from . import _core, _local_access
 from .aggregator import Aggregator
 from .jobs import Average
 from .party import Job, Party
 
+#: The file in a party's store with the `clip` that it accepts.
+CLIP_FILE = "flower-clip"
 #: Name of the record that carries the job's id to the banks.
 RECORD = "quorate"
 #: Number of values that precede the model's: the round number, the digest and the metrics.
@@ -155,7 +157,7 @@ def _answer(
 ) -> RecordDict:
     """Runs the app and the three rounds of one request, and returns the mean of all banks' replies."""
     job, check = _open_jobs(party, told)
-    _check_clip(job, context)
+    _check_clip(party, job, context)
     number = job.next_round
     request = _hash([number, _hash_request(message, told), _hash_run(message, context)])
     _, is_equal = _compare(check, 2 * number, request)
@@ -273,13 +275,23 @@ def _open_jobs(party: Party, told: ConfigRecord) -> tuple[Job, Job]:
     return job, check
 
 
-def _check_clip(job: Job, context: Context) -> None:
-    """Checks `quorate-clip`. The server learns whether a value exceeds `clip`, so it could search for the largest."""
-    required = context.node_config.get("quorate-clip")
-    if required is not None and (clip := job._core.clip(job.id)) != float(required):
+def _check_clip(party: Party, job: Job, context: Context) -> None:
+    """Pins the `clip`. The server learns whether a value exceeds it, so it could search for the largest."""
+    clip = job._core.clip(job.id)
+    file = party.store / CLIP_FILE
+    stored = float(file.read_text()) if file.exists() else None
+    named = context.node_config.get("quorate-clip")
+    if named is not None and clip != float(named):
         raise PermissionError(
-            f"the weights job has clip = {clip}, but quorate-clip is {required}; pass that clip to Secure"
+            f"the weights job has clip = {clip}, but quorate-clip is {named}; pass that clip to Secure"
         )
+    if named is None and stored not in (None, clip):
+        raise PermissionError(
+            f"the weights job has clip = {clip}, but this node's earlier runs had {stored}; pass that clip to "
+            "Secure, or allow the new one with quorate-clip in the node_config"
+        )
+    if stored != clip:
+        _core.write_file(file, repr(clip).encode())
 
 
 def _submit(job: Job, number: int, values: Any, rows: int = 1) -> Any:
@@ -601,7 +613,7 @@ class Secure(Strategy):
         self._stores: tempfile.TemporaryDirectory[str] | None = None
         self._simulation: dict[str, str] = {}
 
-    def _prepare_simulation(self) -> None:
+    def _prepare_simulation(self, nodes: int) -> None:
         """Creates the settings that simulated nodes use instead of a `node_config`."""
         self._stores = tempfile.TemporaryDirectory(
             prefix="quorate-flower-", ignore_cleanup_errors=True
@@ -614,6 +626,10 @@ class Secure(Strategy):
             "aggregator": self.aggregator._url,
             "authorities": ",".join(authority["url"] for authority in authorities),
         }
+        if access := _local_access.running.get(self.aggregator._url):
+            for node in range(nodes):
+                name = f"{self._simulation['name-prefix']}-{node}"
+                access.admit(Path(self._stores.name) / name, name)
 
     def _ask(self, messages: Iterable[Message], arrays: ArrayRecord, grid: Grid) -> list[Message]:
         """Adds the job's id to every message, and creates the jobs on the first call."""
@@ -625,7 +641,7 @@ class Secure(Strategy):
         nodes = sorted(message.metadata.dst_node_id for message in asked)
         if self._job is None:
             if type(grid).__name__ == "InMemoryGrid":
-                self._prepare_simulation()
+                self._prepare_simulation(len(list(grid.get_node_ids())))
             size = sum(int(array.numpy().size) for array in arrays.values())
             check = Average(
                 title="Flower: requests",

@@ -137,6 +137,10 @@ class JobSpec:
         """Returns the keys of `[boost]` that the caller chose, or `None` if the job has no default trees."""
         return None
 
+    def _find_expected(self) -> dict[str, Any]:
+        """Returns the key `expected` of a training, which its model stores."""
+        return {}
+
     def _general_keys(self) -> dict[str, Any]:
         keys = _without_none(
             round_timeout_seconds=self.round_timeout_seconds,
@@ -250,6 +254,9 @@ class Train(JobSpec):
     validation_fraction: float | None = None
     fair: Table | None = None
 
+    def _find_expected(self) -> dict[str, Any]:
+        return dict(self.schema._job_ranges()["expected"])
+
     def table(self) -> dict[str, Any]:
         """Returns the table `[train]`, with the library's defaults."""
         if self.model == "boost":
@@ -321,6 +328,9 @@ class Boost(JobSpec):
         monotone = dict(self.monotone) if self.monotone else None
         return _without_none(monotone=monotone, validation_date=self.validation_date)
 
+    def _find_expected(self) -> dict[str, Any]:
+        return dict(self.schema._job_ranges()["expected"])
+
     def table(self) -> dict[str, Any]:
         """Returns the table `[boost]`."""
         if not isinstance(self.schema, Schema):
@@ -369,6 +379,9 @@ class Continue(JobSpec):
     def _general_keys(self) -> dict[str, Any]:
         noise = self.model.document.get("noise") or {"data_set": "default"}
         return _spend(self, self.epsilon, noise["data_set"]) | super()._general_keys()
+
+    def _find_expected(self) -> dict[str, Any]:
+        return dict(self.model.document.get("expected", {}))
 
     def table(self) -> dict[str, Any]:
         """Returns the key `next`."""
@@ -522,7 +535,7 @@ class Vertical(JobSpec):
             schemas = json.dumps([(name, dict(one.fields)) for name, one in self.vertical.items()])
             return {
                 "vertical": json.loads(_core.vertical_table(schemas, self.label_holder, *chosen)),
-                "vertical_edition": 3,
+                "vertical_edition": 4,
             }
         if any(one is not None for one in chosen):
             raise ValueError("model, rounds and epsilon need schemas; set them in the table")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import socket
+import json
 import subprocess
 import tempfile
 import time
@@ -14,7 +14,7 @@ from typing import Any, Self, TypeVar
 from urllib.error import URLError
 from urllib.request import ProxyHandler, build_opener
 
-from . import binary
+from . import _local_access, binary
 from .aggregator import Aggregator
 from .jobs import JobSpec
 from .party import Listener, Party, _local_folders
@@ -40,8 +40,8 @@ def local(
     `allow_repeats`, the parties may contribute the same values to several jobs, so you can run a cell again.
 
     `parties` is the number of parties, or their names if a job names its parties. The services listen on free
-    loopback ports, and stop when this process ends, even if it crashes. Jobs with the scheme elgamal require
-    `authorities=1`.
+    loopback ports, and stop when this process ends, even if it crashes. They admit only this process, and those to
+    which it gives `token` or the result of `invite`. Jobs with the scheme elgamal require `authorities=1`.
     """
     if isinstance(parties, int):
         parties = [f"party-{index}" for index in range(parties)]
@@ -63,6 +63,7 @@ class Local:
         self._running: list[subprocess.Popen[str]] = []
         self._folder: tempfile.TemporaryDirectory[str] | None = None
         self._allow_repeats = allow_repeats
+        self._url = ""
 
     #: The parties.
     parties: list[Party]
@@ -71,6 +72,8 @@ class Local:
     #: Addresses, for parties in other processes.
     aggregator_url: str
     authority_urls: list[str]
+    #: The token with which another process creates jobs and reads their results.
+    token: str
 
     def __getattr__(self, name: str) -> Any:
         """Starts the services when one of their attributes is first used."""
@@ -86,21 +89,23 @@ class Local:
         folder = Path(self._folder.name).resolve()
         _local_folders.add(folder)
         parties, authorities = self._wanted
-        reserved = _reserve_port()
         try:
-            port = reserved.getsockname()[1]
-            url = f"http://127.0.0.1:{port}"
             names = [f"authority-{number}" for number in range(authorities)]
-            urls = [
-                self._start(folder, name, "authority", ["--name", name, "--aggregator", url])
-                for name in names
-            ]
+            urls = [self._start(folder, name, "authority", ["--name", name]) for name in names]
+            stores = [folder / name for name in names]
+            store = ["--store", str(folder / "aggregator")]
+            binary.run("join", *store, stdin=_local_access.invite_at(stores, "--aggregator"))
+            url = self._start(folder, "aggregator", "aggregator", [])
             self.aggregator_url, self.authority_urls = url, urls
-            known = [word for one in urls for word in ("--authority", one)]
-            self._start(
-                folder, "aggregator", "aggregator", [*known, "--listen", f"127.0.0.1:{port}"]
-            )
             _until_ready(url, self._running[-1])
+            made = binary.run("token", "create", "creator", "--role", "creator", "--json", *store)
+            self.token = json.loads(made)["line"]
+            access = _local_access.LocalAccess(self.token, binary.run("invite", *store), stores)
+            # In a threshold job, an authority fetches ciphertexts.
+            for own in stores:
+                binary.run("join", "--store", str(own), stdin=access.invitation)
+            self._url = url
+            _local_access.running[url] = access
             self.aggregator = Aggregator(url)
             for index, name in enumerate(parties):
                 party = Party(
@@ -116,16 +121,13 @@ class Local:
         except BaseException:
             self.close()
             raise
-        finally:
-            reserved.close()
         return self
 
     def _start(self, folder: Path, name: str, role: str, words: list[str]) -> str:
         """Starts a service, and returns its address once it accepts requests."""
         log = folder / f"{name}.log"
         line = [binary.path(), role, "--store", str(folder / name), "--until-stdin-closes", *words]
-        if "--listen" not in words:
-            line += ["--listen", "127.0.0.1:0"]
+        line += ["--listen", "127.0.0.1:0"]
         with log.open("w") as errors:
             # Terminals and Jupyter send Ctrl-C to the whole process group, which must not include the services.
             process = subprocess.Popen(
@@ -143,6 +145,10 @@ class Local:
             process.wait(timeout=LAST)
             raise RuntimeError(f"the {role} did not start:\n{log.read_text()[-2000:]}")
         return f"http://{said.removeprefix(WORD).strip()}"
+
+    def invite(self, name: str) -> str:
+        """Returns the invitations of a party in another process, for `quorate join`."""
+        return _local_access.running[self.aggregator_url].invite(name)
 
     def create(self, spec: JobSpec | Mapping[str, Any] | str | PathLike[str]) -> str:
         """Creates a job and returns its id."""
@@ -185,6 +191,7 @@ class Local:
             if process.stdout is not None:
                 process.stdout.close()
         self._running.clear()
+        _local_access.running.pop(self._url, None)
         _local_folders.discard(Path(self._folder.name).resolve())
         self._folder.cleanup()
 
@@ -201,11 +208,3 @@ def _until_ready(url: str, process: subprocess.Popen[str]) -> None:
                 return
         except (URLError, TimeoutError):
             time.sleep(0.02)
-
-
-def _reserve_port() -> socket.socket:
-    """Returns a socket that keeps Linux from assigning its port. A service can still listen on that port."""
-    reserved = socket.socket()
-    reserved.bind(("127.0.0.1", 0))
-    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    return reserved

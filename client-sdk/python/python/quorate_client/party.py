@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
-from . import _core
+from . import _core, _local_access
 from .arrays import describe_array, describe_layout, flatten, label_order, to_array, unsort
 from .frames import is_spark, to_frame
 from .jobs import WORKLOADS
@@ -96,6 +96,18 @@ _open: dict[str, _Open] = {}
 _local_folders: set[Path] = set()
 #: One thread at a time connects the party of a store.
 _turns: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
+
+
+def _list_store_flags(
+    store_key: _Folder | None, key_command: str | None, rollback_guard: _Folder | None
+) -> list[str]:
+    """Returns the flags with which the program opens a store as `Party` does."""
+    given = {
+        "store-key": _locate(store_key),
+        "key-command": key_command,
+        "rollback-guard": _locate(rollback_guard),
+    }
+    return [f"--{flag}={value}" for flag, value in given.items() if value is not None]
 
 
 def _forget() -> None:
@@ -210,6 +222,10 @@ class Party:
                 _close(_open.pop(place))
                 known = None
             if known is None:
+                access = _local_access.running.get(aggregator or "")
+                if access and name:
+                    protection = _list_store_flags(store_key, key_command, rollback_guard)
+                    access.admit(self.store, name, *protection)
                 known = _open[place] = _Open(place, settings)
             known.listener = on_event
             self._open = known

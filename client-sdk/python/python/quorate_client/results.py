@@ -9,7 +9,7 @@ import textwrap
 import warnings
 import weakref
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, replace
 from functools import cached_property
 from os import PathLike
 from pathlib import Path
@@ -261,8 +261,11 @@ class Model:
     #: The file's content. It is parsed for the first scores, so create a new `Model` instead of changing it.
     document: dict[str, Any]
     #: For sealed trees, the number of this party's own rows in each leaf, by which reasons weigh the leaves. No job
-    #: receives them, but a pickle contains them. `Model(model.document)` is the model without them.
+    #: receives them, but a pickle contains them. `Model(model.document)` is the model without them, and
+    #: without reasons.
     covers: dict[str, Any] | None = field(default=None, compare=False)
+    #: The limit that `tolerate` has set.
+    max_unusable_share: float | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:
         kind = next(iter(self.document.get("workload", {})), "?")
@@ -277,11 +280,19 @@ class Model:
         return _summary(title, [f"job {self.document.get('job')}", *last])
 
     def __getstate__(self) -> dict[str, Any]:
-        return {"document": self.document, "covers": self.covers}
+        return {own.name: getattr(self, own.name) for own in fields(self)}
 
     @cached_property
     def _scorer(self) -> _core.Scorer:
-        return _core.Scorer(json.dumps(self.document), self._dump_covers())
+        return _core.Scorer(json.dumps(self.document), self._dump_covers(), self.max_unusable_share)
+
+    def tolerate(self, share: float) -> Model:
+        """Returns this model with another limit for the unusable values of a column, as `--max-unusable-share` sets it.
+
+        By default, scoring 100 or more rows raises `Error` if over half of a column is out of range, of the
+        wrong sign or size, or newly empty.
+        """
+        return replace(self, max_unusable_share=share)
 
     @property
     def classes(self) -> list[str]:
@@ -338,10 +349,10 @@ class Model:
         """Returns the model card in Markdown, as `quorate card` prints it. With `path`, also writes it to that file."""
         with tempfile.TemporaryDirectory(prefix="quorate-") as folder:
             model = Path(folder) / "model.json"
-            model.write_text(json.dumps(self.document), encoding="utf-8")
+            _core.write_file(model, json.dumps(self.document).encode())
             card = binary.run("card", str(model))
         if path is not None:
-            Path(path).expanduser().write_text(card, encoding="utf-8")
+            _core.write_file(Path(path).expanduser(), card.encode())
         return card
 
     def export(self, format: str, path: str | PathLike[str]) -> list[dict[str, str]]:
@@ -359,8 +370,7 @@ class Model:
             )
         if "adapted" in self.document:
             warnings.warn(f"{path} describes your own rows, so it is not for sharing", stacklevel=2)
-        with open(Path(path).expanduser(), "wb") as file:
-            file.write(content)
+        _core.write_file(Path(path).expanduser(), content)
         found: list[dict[str, str]] = json.loads(inputs)
         return found
 
@@ -388,10 +398,8 @@ class Model:
         """
         import xgboost
 
-        if self.covers is None:
-            content = json.dumps(self._trees(), ensure_ascii=False).encode()
-        else:
-            content, _ = _core.export(json.dumps(self.document), "xgboost", self._dump_covers())
+        self._workload()
+        content, _ = _core.export(json.dumps(self.document), "xgboost", self._dump_covers())
         booster = xgboost.Booster()
         booster.load_model(bytearray(content))
         return booster
@@ -401,7 +409,8 @@ class Model:
     ) -> npt.NDArray[np.float64]:
         """Returns a score per class, or the predicted number, for each row of a table, as `quorate predict` does.
 
-        `schema` is this party's own `Schema`, or its file. Values that do not fit the model cause a Python warning.
+        `schema` is this party's own `Schema`, or its file. Values that do not fit the model cause a Python warning,
+        and an error if they are most of a column; see `tolerate`.
         """
         with _schema_file(schema) as own:
             scores = self._scorer.scores(to_frame(data), own)
@@ -585,8 +594,8 @@ class Model:
 
     def features(self, data: Any) -> npt.NDArray[np.float32]:
         """Returns a frame's rows as input to the booster: numbers, and 1 or 0 for each level of a category."""
-        found = _core.features(json.dumps(self._workload()), to_frame(data))
         columns = len(self._trees()["learner"]["feature_names"])
+        found = self._scorer.features(to_frame(data))
         return np.frombuffer(found, dtype=np.float32).reshape(-1, columns)
 
     def _workload(self) -> dict[str, Any]:
@@ -685,7 +694,7 @@ class Part:
         if trees is None:
             raise ValueError(
                 "this part has no such trees; train with model = {'boost': {}}, or for a linear model's "
-                "last model with vertical_edition = 2 or 3, and two classes"
+                "last model with vertical_edition = 2 or later, and two classes"
             )
         booster = xgboost.Booster()
         booster.load_model(bytearray(json.dumps(trees, ensure_ascii=False).encode()))

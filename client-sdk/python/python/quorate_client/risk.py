@@ -116,7 +116,7 @@ class RiskCounts:
     def save(self, path: str | PathLike[str]) -> None:
         """Writes a file for `RiskCounts.read`."""
         text = json.dumps(vars(self) | {"cells": self.cells.tolist()})
-        Path(path).expanduser().write_text(text, encoding="utf-8")
+        _core.write_file(Path(path).expanduser(), text.encode())
 
     @classmethod
     def read(cls, path: str | PathLike[str]) -> RiskCounts:

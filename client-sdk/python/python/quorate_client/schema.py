@@ -57,8 +57,7 @@ class Schema:
     def save(self, path: str | PathLike[str]) -> None:
         """Writes a schema file, which `Schema.read` and the program's commands read."""
         text = "".join(f"{line}\n" for line in _toml_pairs(self.fields))
-        with open(os.path.expanduser(path), "w", encoding="utf-8") as file:
-            file.write(text)
+        _core.write_file(os.path.expanduser(path), text.encode())
 
     @classmethod
     def infer(
@@ -74,6 +73,8 @@ class Schema:
         weight: str | None = None,
         numeric: Sequence[str] = (),
         customer: str | None = None,
+        placeholders: Sequence[str] = (),
+        large_customers: bool = False,
     ) -> Schema:
         """Infers a schema that you can share: ranges are rounded to powers of two, and rare values are omitted.
 
@@ -82,7 +83,8 @@ class Schema:
         Columns that seem to identify people or accounts are omitted with a warning, unless `keep` names them.
         `positive` is the positive class. The default is the class that means fraud, default or yes, or else the
         rarer one. `weight` is the column with the number of rows for which each row stands. `customer` is the
-        column that tells customers apart, so that the epsilon of private trees covers all rows of one.
+        column that tells customers apart, so that the epsilon of private trees covers all rows of one. A key with
+        a large share of the rows is an error, unless `placeholders` lists it or `large_customers` confirms it.
         """
         frame = to_frame(data)
         ignored = [*ignore, *(name for name in (weight, customer) if name is not None)]
@@ -97,7 +99,11 @@ class Schema:
             schema = tomllib.loads(_core.finding(json.dumps(schema), positive))
         if weight is not None:
             schema = tomllib.loads(_core.declare_weight(json.dumps(schema), frame, weight))
-        return cls(schema if customer is None else {"customer": customer} | schema)
+        if customer is not None:
+            schema |= {"customer": customer, "large_customers": large_customers}
+            schema["placeholders"] = [str(key) for key in placeholders]
+            schema = tomllib.loads(_core.declare_customer(json.dumps(schema), frame))
+        return cls(schema)
 
     @classmethod
     def join(cls, *schemas: Schema, **named: Schema) -> Schema:
@@ -150,7 +156,7 @@ class Schema:
         return found
 
     def _job_ranges(self) -> dict[str, Any]:
-        """Returns `columns` as a job writes them, and `real`, the range of a numeric target or `None`."""
+        """Returns `columns` as a job writes them, `expected`, and `real`, a numeric target's range or `None`."""
         found: dict[str, Any] = json.loads(_core.job_ranges(json.dumps(dict(self.fields))))
         return found
 

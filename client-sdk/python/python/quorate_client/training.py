@@ -44,7 +44,7 @@ class _PackedModel:
 
     def save(self, path: str | PathLike[str]) -> None:
         """Writes the file that `quorate predict` reads."""
-        Path(path).expanduser().write_text(json.dumps(self.document), encoding="utf-8")
+        _core.write_file(Path(path).expanduser(), json.dumps(self.document).encode())
 
 
 @dataclass(frozen=True)
@@ -103,7 +103,7 @@ def _predict(model: Mapping[str, Any], tables: Sequence[tuple[str, Any]]) -> lis
     with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
         path, inherited = Path(name) / "model.json", list[int]()
         files = [_place(one, path.with_name(party), stack, inherited) for party, one in tables]
-        path.write_text(json.dumps(model), encoding="utf-8")
+        _core.write_file(path, json.dumps(model).encode())
         printed = binary.run("predict", "--", str(path), *files, stacklevel=5, inherited=inherited)
     return list(csv.reader(io.StringIO(printed)))[1:]
 

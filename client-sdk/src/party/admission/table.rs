@@ -10,7 +10,9 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use quorate_models::internal::{KeyRule, PaymentRules, Remark, find_scaling_fault};
+use quorate_models::internal::{
+    Expectations, InputCheck, KeyRule, PaymentRules, Remark, find_scaling_fault,
+};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::text::quote;
@@ -58,7 +60,7 @@ impl<'a> TableCheck<'a> {
             (file.rename, file.values, file.units) = (own.rename, own.values, own.units);
             let schema = schema.to_payments().map_err(|error| NoColumn(error.to_string()))?;
             (source.options, source.own) =
-                (schema.declare_zones(source.options), schema.file.own());
+                (schema.declare_formats(source.options), schema.file.own());
         }
         if manifest.workload.has_private_trees()
             && load_rules(&party.store, manifest).await? == PaymentRules::Earlier
@@ -77,10 +79,11 @@ impl<'a> TableCheck<'a> {
         let Self { party, owner, manifest, source } = self;
         let memory = party.memory(manifest).await?;
         let is_new = memory.as_ref().is_some_and(|memory| !memory.is_resumed);
+        let limit = Some(source.most_lost).filter(|share| share.is_finite());
         let mut read = source.read_with(&party.name, manifest, memory).await?;
         if let (JobInput::Payments(file), Workload::Payments(spec)) = (&read.0, &manifest.workload)
         {
-            let warnings = foretell(&party.store, manifest, spec, file).await?;
+            let warnings = foretell(&party.store, manifest, spec, file, limit).await?;
             read.1.extend(warnings.into_iter().map(Remark::warning).map(TableFinding::Remark));
         }
         if let (JobInput::Data(PartyData::Columns(_, table)), Some(schema)) =
@@ -93,6 +96,15 @@ impl<'a> TableCheck<'a> {
                     .map(Remark::warning)
                     .map(TableFinding::Remark),
             );
+        }
+        // A trained model has fixed the columns, so the creator of this job cannot probe the table.
+        if let JobInput::Data(PartyData::Columns(spec, table)) = &read.0
+            && let Some(block) = spec.block(&party.name).filter(|_| !spec.needs_target())
+        {
+            let schema = owner.own_schema().cloned().unwrap_or_default();
+            let mut check = InputCheck::of_columns(table, &block.columns)?;
+            check.compare(table, &block.columns, &Expectations::new(), &schema);
+            check.enforce(|_| limit)?;
         }
         // Without a decision, only the rows show which months pay.
         if is_new

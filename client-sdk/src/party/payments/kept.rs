@@ -151,6 +151,7 @@ pub(in crate::party) async fn foretell(
     job: &Manifest,
     spec: &PaymentsJobSpec,
     file: &PaymentFile,
+    limit: Option<f64>,
 ) -> Result<Vec<String>, PartyError> {
     if file.training.len() as u64 > job.workload.max_rows() {
         return Err(PartyError::Config(format!(
@@ -160,10 +161,15 @@ pub(in crate::party) async fn foretell(
             job.workload.max_rows()
         )));
     }
-    match RunPlan::find(store, job, file).await? {
-        Some(_) => Ok(Vec::new()),
-        None => Ok(RunPlan::make(store, job, spec, file).await?.1),
+    if RunPlan::find(store, job, file).await?.is_some() {
+        return Ok(Vec::new());
     }
+    let model = if spec.only_scores() { load_model(store, job).await? } else { None };
+    if let Some(model) = &model {
+        let checked = model.check_input(file).enforce(|_| limit);
+        checked.map_err(|error| PartyError::Training(error.into()))?;
+    }
+    Ok(RunPlan::for_model(store, job, spec, model.as_ref(), file).await?.1)
 }
 
 /// Each format has its own record, so that an earlier version finds none instead of a damaged one.

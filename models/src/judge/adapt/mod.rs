@@ -47,12 +47,15 @@ use crate::learn::model_document::{ModelDocument, Provenance};
 use crate::learn::model_file::{FORMAT, ModelFile, leanings};
 use crate::remark::{OmittedColumn, Remark, RemarkKind};
 use crate::rows::data::{Dataset, UnusableValues};
+use crate::rows::expected::Expectations;
 use crate::rows::fit::Fitted;
 use crate::rows::units::is_mostly_lost;
 use crate::schema_file::describe::infer_schema_file;
 use crate::schema_file::inference::infer::Hints;
 use crate::schema_file::{PartySchema, SchemaDocument};
-use crate::table::{ReadOptions, Table, TableOrigin, name_key};
+use crate::score::misreading::{TRAINING, find_other_numbers};
+use crate::table::words::keep_spellings;
+use crate::table::{OwnTable, ReadOptions, Table, TableOrigin, name_key};
 
 /// The share of a table that judges the candidates.
 const VALIDATION_PERMILLE: u16 = 300;
@@ -114,25 +117,33 @@ impl ModelFile {
 /// Returns the adapted model, and the figures of all candidates.
 ///
 /// # Errors
-/// [`LearnError::Data`] if the model has no boosted trees, or a table does not fit it. Without two classes, also if the
+/// [`LearnError::Data`] if the model is adapted or has no boosted trees, or a table does not fit it. Without two classes, also if the
 /// table has too few rows.
 pub fn adapt(
     joint: &ModelDocument,
     input: &AdaptInput,
     tell: &mut dyn FnMut(AdaptEvent),
 ) -> Result<(ModelDocument, AdaptReport), LearnError> {
+    if joint.is_adapted() {
+        let why = "this model is already adapted, and a second adaptation would dilute what the other banks taught; give the \
+                   joint model, which `quorate job result JOB --out FILE` writes";
+        return Err(LearnError::Data(why.to_owned()));
+    }
     let shared = find_trees(joint)?;
     let mut warn = |text| tell(AdaptEvent::Warning(text));
     let read = |origin, warn: &mut dyn FnMut(String)| {
         let (table, warnings) =
             input.schema.read_table(origin, input.options.clone(), &shared.schema.target, None)?;
         warnings.into_iter().chain(table.notes().iter().cloned()).for_each(warn);
-        Ok::<_, LearnError>(table)
+        let expected = (&joint.list_expected(), TRAINING);
+        let fault = find_other_numbers(&table, &shared.schema.columns, expected);
+        fault.map_or(Ok(table), |fault| Err(LearnError::Data(fault)))
     };
     let table = read(&input.table, &mut warn)?;
-    let own = infer_own_columns(&table, &shared.schema, input, &mut warn)?;
+    let (own, own_values) = infer_own_columns(&table, &shared.schema, input, &mut warn)?;
     let keys = RowKeys::read(&table, None);
-    let adapter = Adapter::new(joint, &table, &keys, own, &mut warn)?;
+    let mut adapter = Adapter::new(joint, &table, &keys, own, &mut warn)?;
+    adapter.own_table.formats = table.find_formats(&[]);
     drop(table);
     let contest = match &input.validation {
         Some(origin) => {
@@ -163,6 +174,11 @@ pub fn adapt(
         None => adapter.retrain(&compared, kept, tell)?,
     };
     let mut model = adapter.describe(&ensemble, kept)?;
+    for (column, values) in
+        own_values.into_iter().filter(|own| adapter.own_columns.contains(&own.0))
+    {
+        model.provenance.expected.insert(column, values);
+    }
     if let Some((rows, measured)) = contest.unseen.zip(measured)
         && shared.schema.classes.len() == 2
         && shared.schema.find_weight().is_none()
@@ -226,6 +242,7 @@ struct Adapter<'a> {
     /// The settings of the party's own trees.
     spec: BoostSpec,
     own_columns: Vec<String>,
+    own_table: OwnTable,
     /// All rows of the table, also those without a label.
     all: Dataset,
     /// The rows of the last step, if there are two classes.
@@ -237,9 +254,10 @@ impl<'a> Adapter<'a> {
         joint: &'a ModelDocument,
         table: &Table,
         keys: &RowKeys,
-        own: Vec<Column>,
+        mut own: Vec<Column>,
         warn: &mut impl FnMut(String),
     ) -> Result<Self, LearnError> {
+        own.iter_mut().for_each(keep_spellings);
         let (shared, own_columns) =
             (find_trees(joint)?, own.iter().map(|own| own.name.clone()).collect());
         let schema = Schema {
@@ -250,7 +268,8 @@ impl<'a> Adapter<'a> {
         let all = fit_rows(table, &spec, warn)?;
         let has_two_classes = shared.schema.classes.len() == 2;
         let bank_rows = has_two_classes.then(|| BankRows::new(&keep_shared(&all, shared), keys));
-        Ok(Self { joint, shared, spec, own_columns, all, bank_rows })
+        let own_table = table.describe_reading(spec.schema.column_names());
+        Ok(Self { joint, shared, spec, own_columns, own_table, all, bank_rows })
     }
 
     fn has_enough(&self, split: &OwnSplit) -> bool {
@@ -415,7 +434,8 @@ impl<'a> Adapter<'a> {
         let provenance = Provenance {
             adapted,
             zoned_times: joint.provenance.zoned_times.clone(),
-            complete_categories: joint.provenance.complete_categories.clone(),
+            expected: joint.list_expected(),
+            own_table: Some(self.own_table.clone()).filter(|own| *own != OwnTable::default()),
             ..Provenance::default()
         };
         Ok(ModelDocument { file, provenance })
@@ -454,13 +474,13 @@ fn list_declared_columns(table: &Table, shared: &Schema, own: &SchemaDocument) -
     own.file.adapted().columns.into_iter().filter(is_own).collect()
 }
 
-/// Returns the inputs that come from columns which the joint model does not read.
+/// Returns the inputs that come from columns which the joint model does not read, and the values of all columns.
 fn infer_own_columns(
     table: &Table,
     shared: &Schema,
     input: &AdaptInput,
     warn: &mut impl FnMut(String),
-) -> Result<Vec<Column>, LearnError> {
+) -> Result<(Vec<Column>, Expectations), LearnError> {
     let taken: Vec<usize> =
         shared.column_names().filter_map(|name| table.source_position(name).ok()).collect();
     let is_own = |name: &str| table.source_position(name).is_ok_and(|at| !taken.contains(&at));
@@ -507,9 +527,11 @@ fn infer_own_columns(
     remarks.filter(matters).for_each(|remark| warn(remark.text));
     let is_empty =
         |kind: &ColumnKind| matches!(kind, ColumnKind::Category { levels } if levels.is_empty());
+    let mut expected = inferred.list_expected();
+    expected.extend(input.schema.list_expected());
     let columns = inferred.file.columns.into_iter();
     declared.extend(columns.filter(|column| is_own(&column.name) && !is_empty(&column.kind)));
-    Ok(declared)
+    Ok((declared, expected))
 }
 
 /// Returns all rows of a table.

@@ -108,7 +108,8 @@ impl MonthlyModels<'_> {
         let ComparedMonth { adapter, compared, validation } = month;
         let mut report = compared.report.clone();
         let adapted = match report.kept {
-            Candidate::Joint => None,
+            // The model in use must read the bank's table alike in every month.
+            Candidate::Joint if !adapter.own_table.is_mapped() => None,
             kept => Some(adapter.describe(&adapter.retrain(compared, kept, tell)?, kept)?),
         };
         if let Some(old) = self.in_use {

@@ -37,7 +37,9 @@ pub(super) fn describe_column(
 ) -> Result<Vec<ColumnProfile>, LearnError> {
     let (position, part) = table.locate(&column.name)?;
     let (range, levels) = match &column.kind {
-        ColumnKind::Category { levels } => (None, Some(LevelIndex::new(levels))),
+        ColumnKind::Category { .. } | ColumnKind::Codes { .. } => {
+            (None, Some(LevelIndex::of_kind(&column.kind)))
+        }
         ColumnKind::Numeric { offset, scale_log2 }
         | ColumnKind::Measure { of: Quantity::Number, offset, scale_log2, .. }
             if part.is_none() =>

@@ -1,6 +1,7 @@
 //! Implements the covers of sealed trees: the weights by which Shapley values average over the two sides of a split.
 //!
-//! A leaf's cover is the party's count plus 1, and 1 without a covers file. A sealed model stores no gains either, and noise
+//! A leaf's cover is the party's count plus 1. Without covers there are no reasons: private rules open only sums that are
+//! weighted by each row's portion and odds, and these count no rows. A sealed model stores no gains either, and noise
 //! decides many of its splits, so its card and dossier rank no columns. `quorate model evaluate` and the page of
 //! `quorate train` rank them by their contributions on 400 of the party's rows, half of them positive.
 //!
@@ -77,6 +78,10 @@ impl OwnCovers {
     /// The warning for an export that contains the covers.
     pub const EXPORT_NOTE: &str =
         "the covers (sum_hessian) count the exporting party's own rows in each node";
+
+    /// Why a model without its covers gives no reasons, and how to get them.
+    pub const NO_REASONS: &str = "this model gives no reasons without the counts of a bank's rows. Keep the file \
+        MODEL.covers.json beside it, which `quorate party --model` writes, or use the model of `quorate model adapt`";
 
     /// Counts the rows of `data`. Returns `None` unless the model consists of sealed trees.
     ///

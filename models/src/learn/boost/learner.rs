@@ -17,6 +17,7 @@ use super::super::reasons::Reasons;
 use super::covers::OwnCovers;
 use super::portable::{choose_link, portable};
 use super::shapley::compute_contributions;
+use super::xgboost::convert_to_xgboost;
 use super::{
     BinnedRows, Booster, feature_names, features, importance, leanings, split, to_xgboost, trees,
     xgboost_names,
@@ -35,7 +36,7 @@ fn inputs_of(
     let input = |(place, name): (usize, String)| {
         let [mut holds, missing] = about(place).map(str::to_owned);
         // A name such as `column=level` belongs to a category.
-        if let Some(how) = TimePart::describe_input(&name).filter(|_| !name.contains('=')) {
+        if let Some(how) = TimePart::describe_input(&name, None).filter(|_| !name.contains('=')) {
             holds += &format!("; {how}");
         }
         ExpectedInput { name, holds, missing }
@@ -143,8 +144,12 @@ impl Learner for BoostLearner {
         if format != ExportFormat::Xgboost {
             return self.portable(model)?.write(format);
         }
-        let trees = to_xgboost(&self.spec, model.state)?;
-        let content = serde_json::to_vec(&trees).map_err(|_| LearnError::State)?;
+        let mut file = convert_to_xgboost(&self.spec, trees(model.state)?, None)?;
+        if self.spec.is_sealed() {
+            // From equal covers, XGBoost would compute contributions with the wrong sign.
+            file.trees.iter_mut().flatten().for_each(|node| node.cover = 0.0);
+        }
+        let content = serde_json::to_vec(&file.to_json()).map_err(|_| LearnError::State)?;
         let mut names = xgboost_names(&self.spec).into_iter();
         let inputs = self.spec.schema.inputs().flat_map(|column| {
             let Some(ColumnPart::Levels(levels)) = column.kind.parts().next() else {

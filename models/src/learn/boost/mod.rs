@@ -16,6 +16,7 @@ mod foreign;
 mod histogram;
 mod joined;
 mod learner;
+mod own_export;
 mod placed;
 mod plan;
 mod portable;

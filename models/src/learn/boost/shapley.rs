@@ -158,6 +158,10 @@ pub(super) fn compute_contributions(
     own: Option<&OwnCovers>,
     data: &Dataset,
 ) -> Result<Vec<Vec<Vec<f64>>>, LearnError> {
+    // With equal covers, the average row would be a likely case, and an alert's cause would count against it.
+    if spec.is_sealed() && own.is_none() {
+        return Err(LearnError::Data(OwnCovers::NO_REASONS.to_owned()));
+    }
     let binned = BinnedRows::new(spec, boost, data)?;
     let (firsts, count) = locate_features(spec);
     let (trees, outputs) = (add_covers(spec, boost, own), spec.outputs());

@@ -166,7 +166,7 @@ pub fn features(spec: &BoostSpec, data: &Dataset) -> Vec<f32> {
 }
 
 /// The least single that is no less than a number: XGBoost sends what is below it to the left.
-fn at_least(x: f64) -> f64 {
+pub(super) fn at_least(x: f64) -> f64 {
     let x = x.clamp(f32::MIN.into(), f32::MAX.into());
     #[expect(clippy::cast_possible_truncation, reason = "meant to be rounded")]
     let single = x as f32;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::super::held_out::LEAST_ROWS;
 use super::{LearnError, level_names};
+use crate::table::list_names;
 use crate::words::printable;
 
 /// What a model decides for one group, and how that differs from the largest one.
@@ -199,14 +200,45 @@ impl GroupCounts {
     }
 }
 
-/// All groups, from their cells.
-pub(super) fn of(spec: &EvaluateSpec, cells: &[i64]) -> Result<Vec<GroupStanding>, LearnError> {
+/// Deviations of the noise that a count must exceed. Of a million empty counts, about three do.
+const LEAST_DEVIATIONS: f64 = 4.5;
+
+/// Returns whether noise of this `variance` in each cell could have made all rows in some `cells`, and those in each of them.
+pub(super) fn may_be_empty(cells: &[i64], variance: f64) -> bool {
+    let is_noise =
+        |rows: f64, cells: usize| rows < LEAST_DEVIATIONS * (variance * cells as f64).sqrt();
+    let counts = || cells.iter().map(|rows| *rows as f64);
+    variance > 0.0
+        && is_noise(counts().sum(), cells.len())
+        && counts().all(|rows| is_noise(rows, 1))
+}
+
+/// Returns a note about the named groups that the noise hides.
+pub(super) fn describe_hidden(groups: &[GroupStanding]) -> Option<String> {
+    let hidden = groups.iter().filter(|group| group.rows == 0 && group.value != "(other)");
+    let names = Vec::from_iter(hidden.map(|group| format!("{} {}", group.column, group.value)));
+    (!names.is_empty()).then(|| {
+        format!(
+            "these groups get no figures, because their rows are within the noise of zero: {}",
+            list_names(&names)
+        )
+    })
+}
+
+/// All groups, from their cells and the variance of the `noise` in each. A group that may be empty has no rows.
+pub(super) fn of(
+    spec: &EvaluateSpec,
+    cells: &[i64],
+    noise: f64,
+) -> Result<Vec<GroupStanding>, LearnError> {
     let mut cells = cells.as_chunks::<4>().0.iter();
     let mut all = Vec::new();
     for column in &spec.groups {
         let count = |value| {
+            let cells = cells.next().ok_or(LearnError::State)?;
+            let cells = if may_be_empty(cells, noise) { [0; 4] } else { *cells };
             // Noise may make a count negative.
-            let cells = cells.next().ok_or(LearnError::State)?.map(|rows| rows.max(0) as f64);
+            let cells = cells.map(|rows| rows.max(0) as f64);
             Ok(GroupCounts { value, cells })
         };
         let groups = level_names(spec, column).into_iter().map(count);
@@ -244,4 +276,23 @@ pub(super) fn of(spec: &EvaluateSpec, cells: &[i64]) -> Result<Vec<GroupStanding
         }
     }
     Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_rows_within_the_noise_of_zero_may_be_none() {
+        // Each cell's noise has a deviation of 10, and that of their sum one of 20.
+        for (cells, expected) in [
+            ([12, -30, 25, 8], true),
+            ([44, 15, 15, 15], true),
+            ([45, -15, -15, -15], false),
+            ([25, 25, 20, 20], false),
+        ] {
+            assert_eq!(may_be_empty(&cells, 100.0), expected, "{cells:?}");
+        }
+        assert!(!may_be_empty(&[0; 4], 0.0));
+    }
 }

@@ -212,8 +212,9 @@ impl Findings {
                 }
             }));
         }
-        let groups = groups::of(spec, opened.groups)?;
+        let groups = groups::of(spec, opened.groups, opened.noise)?;
         doubts.extend(groups.iter().filter_map(GroupStanding::describe_infinite_impact));
+        doubts.extend((opened.noise > 0.0).then(|| groups::describe_hidden(&groups)).flatten());
         let assessment = Assessment { all: all.evaluation, by, groups, changes };
         Ok((Self { assessment, doubts }, ranges))
     }
@@ -234,7 +235,7 @@ pub const fn alert_score(file: &ModelFile) -> Option<f64> {
 /// [`LearnError::State`] if the file is not an evaluation.
 pub fn list_impact_intervals(file: &ModelFile) -> Result<Vec<ImpactInterval>, LearnError> {
     let opened = EvaluationCounts::new(file)?;
-    Ok(groups::list_intervals(&groups::of(opened.spec, opened.groups)?, opened.noise))
+    Ok(groups::list_intervals(&groups::of(opened.spec, opened.groups, opened.noise)?, opened.noise))
 }
 
 /// The opened counts of an evaluation.
@@ -278,7 +279,7 @@ impl<'a> EvaluationCounts<'a> {
         let column = self.spec.schema.columns.iter().find(|column| column.name == name);
         self.spec.drift
             && column.is_some_and(|column| match &column.kind {
-                ColumnKind::Category { levels } => {
+                ColumnKind::Category { levels } | ColumnKind::Codes { levels } => {
                     is_feature || !levels.iter().all(|level| drift::is_time(level))
                 }
                 ColumnKind::Weekday => true,
@@ -293,9 +294,15 @@ impl<'a> EvaluationCounts<'a> {
         let first = usize::try_from(first).map_err(|_| LearnError::State)?;
         let slices = self.slices.get(first..).unwrap_or_default();
         let sides = level_names(self.spec, column).into_iter().zip(slices);
-        sides
-            .map(|(value, cells)| PeriodRows::new(self.spec, (column, value), cells, self.noise))
-            .collect()
+        let describe = |(value, cells): (String, &&[i64])| {
+            let scored =
+                usize::try_from(self.spec.score_cells()).ok().and_then(|own| cells.get(..own));
+            if groups::may_be_empty(scored.ok_or(LearnError::State)?, self.noise) {
+                return PeriodRows::new(self.spec, (column, value), &vec![0; cells.len()], 0.0);
+            }
+            PeriodRows::new(self.spec, (column, value), cells, self.noise)
+        };
+        sides.map(describe).collect()
     }
 }
 

@@ -5,6 +5,7 @@
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
@@ -252,11 +253,12 @@ pub fn write(spec: &PaymentsSpec, folder: &Path) -> Result<WrittenFiles, Payment
     }
     let file = |name: &str, lines: &mut dyn FnMut(&mut dyn Write) -> std::io::Result<()>| {
         let path = folder.join(name);
-        let written = File::create_new(&path).and_then(|file| {
-            let mut out = BufWriter::with_capacity(1 << 16, file);
-            lines(&mut out)?;
-            out.flush()
-        });
+        let written =
+            File::options().write(true).create_new(true).mode(0o600).open(&path).and_then(|file| {
+                let mut out = BufWriter::with_capacity(1 << 16, file);
+                lines(&mut out)?;
+                out.flush()
+            });
         written.map_err(|source| io(&path, source))?;
         Ok::<_, PaymentsError>(path)
     };

@@ -11,6 +11,7 @@ use quorate_protocols::workload::{
     Column, ColumnKind, MAX_LEVELS, MAX_NAME_BYTES, Missing, Quantity, Schema,
 };
 
+use super::codes::{doubt_amounts, find_codes};
 use super::far_codes::pull_in_codes;
 use super::identifiers::IdentifierKind;
 use super::identifiers::column::{identified_by, names_groups, reason, without_identifiers};
@@ -20,6 +21,7 @@ use crate::remark::{
 };
 use crate::rows::positive::choose_positive;
 use crate::table::usual_spellings::find_unexported_spelling;
+use crate::table::words::{keep_spellings, spell_fraction};
 use crate::table::{
     Cell, CellValue, ColumnNumbers, DeclaredType, DerivedTimes, LevelIndex, SECONDS_SUFFIX, Table,
     TimePart, canonical, folded, is_missing, name_key, natural_order, one_line, shorten_number,
@@ -352,6 +354,10 @@ fn features_within(
             Err(omission) => left_out.push(omit(omission)),
         }
     }
+    // A schema file keeps its categories until a job is made of it.
+    if !sent {
+        columns.iter_mut().for_each(keep_spellings);
+    }
     if columns.is_empty() {
         let why: Vec<String> = left_out
             .iter()
@@ -364,12 +370,13 @@ fn features_within(
 }
 
 /// Returns the parts that inference derives from a column. There are none unless the column has
-/// times of day.
+/// times of day or durations.
 fn derivable_parts(table: &Table, position: usize, ignored: &[(usize, TimePart)]) -> Vec<TimePart> {
     let source = &table.header()[position];
     let parts: &[TimePart] = match table.has_dates(position) {
         _ if source.starts_with(HIDDEN_INDEX) || IdentifierKind::sure(source).is_some() => &[],
-        true if table.has_times_of_day(position, SENT_LEVEL_ROWS) => &TimePart::ALL,
+        true if table.has_times_of_day(position, SENT_LEVEL_ROWS) => &TimePart::OF_TIMESTAMPS,
+        false if table.has_durations(position) => &[TimePart::Seconds],
         false if table.has_only_times(position) => &[TimePart::Hour],
         _ => &[],
     };
@@ -394,6 +401,9 @@ fn derive_columns(
     const UNREADABLE: &str = "its dates give no hour or weekday, because some are invalid or have an ambiguous time zone; \
                               correct them, and replace zone abbreviations with offsets from UTC, such as +05:30";
     let source = &table.header()[position];
+    if parts == [TimePart::Seconds] {
+        return derive_seconds(table, position, notes).map(|column| vec![column]);
+    }
     let mut gaps = Vec::new();
     let mut unreadable = 0;
     for part in parts {
@@ -443,6 +453,34 @@ fn derive_columns(
     Ok(columns)
 }
 
+/// Returns the column with the seconds of a column of durations, and adds a note about it.
+fn derive_seconds(
+    table: &Table,
+    position: usize,
+    notes: &mut Vec<Remark>,
+) -> Result<Column, Omission> {
+    let source = &table.header()[position];
+    let unreadable = |error: LearnError| (OmissionCause::InvalidTimes, error.to_string());
+    let durations = DerivedTimes::new(table, position, TimePart::Seconds).map_err(unreadable)?;
+    let seconds = Vec::from_iter((0..table.rows()).filter_map(|row| durations.get(row).ok()?));
+    let has_gaps = table.rows() - seconds.len() >= SENT_LEVEL_ROWS;
+    let (offset, scale_log2) = find_sent_range(seconds);
+    let kind = match has_gaps {
+        true => ColumnKind::Measure {
+            of: Quantity::Number,
+            offset,
+            scale_log2,
+            missing: Missing::Marked,
+        },
+        false => ColumnKind::Numeric { offset, scale_log2 },
+    };
+    let name = TimePart::Seconds.name(source);
+    notes.push(Remark::note(format!(
+        "column {source} holds durations, from which the schema derives {name}; 3:29 is 209 seconds"
+    )));
+    Ok(Column { name, kind })
+}
+
 fn infer_within(
     table: &Table,
     target: &str,
@@ -473,7 +511,7 @@ fn infer_within(
     if !gaps {
         notes.extend(describe_unlabelled(table, target, table.rows() - labelled.len()));
     }
-    let mut spellings = Spellings::of(table, position, labelled);
+    let mut spellings = Spellings::of(table, position, labelled, |_| None);
     if range == RangeRequest::Sent {
         if spellings.0.len() != 2 {
             rare = spellings.0.extract_if(.., |(_, rows)| *rows < SENT_CLASS_ROWS).collect();
@@ -516,7 +554,7 @@ fn infer_within(
     choose_positive(&mut classes, None, &rows)?;
     let (columns, InferenceReport { omitted, remarks }) =
         features_within(table, Some(target), request)?;
-    notes.extend(describe_merged(table, position, &classes));
+    notes.extend(describe_merged(table, position, &LevelIndex::new(&classes)));
     notes.extend(remarks);
     notes.extend(rare.iter().map(|(class, rows)| {
         Remark::warning(format!(
@@ -528,9 +566,8 @@ fn infer_within(
     Ok((Schema { columns, target, classes }, InferenceReport { omitted, remarks: notes }))
 }
 
-/// Returns a warning if a column has several texts for one of its `levels`.
-fn describe_merged(table: &Table, position: usize, levels: &[String]) -> Option<Remark> {
-    let index = LevelIndex::new(levels);
+/// Returns a warning if a column has several texts for one of the levels in an `index`.
+fn describe_merged(table: &Table, position: usize, index: &LevelIndex) -> Option<Remark> {
     let mut spellings = HashMap::new();
     let mut seen = HashSet::new();
     let [first, second] = (0..table.rows()).find_map(|row| {
@@ -557,7 +594,13 @@ pub(crate) fn describe_unlabelled(table: &Table, target: &str, rows: usize) -> O
 struct Spellings(Vec<(String, usize)>);
 
 impl Spellings {
-    fn of(table: &Table, column: usize, rows: impl IntoIterator<Item = usize>) -> Self {
+    /// `keep` returns the spelling of a text that must not be shortened.
+    fn of(
+        table: &Table,
+        column: usize,
+        rows: impl IntoIterator<Item = usize>,
+        keep: fn(&str) -> Option<String>,
+    ) -> Self {
         let mut written: HashMap<String, usize> = HashMap::new();
         for row in rows {
             match table.cell(row, column) {
@@ -567,9 +610,7 @@ impl Spellings {
                     Some(count) => *count += 1,
                     None => drop(written.insert(text.to_owned(), 1)),
                 },
-                Cell::Number(value) => {
-                    *written.entry(canonical(&value.to_string())).or_insert(0) += 1;
-                }
+                Cell::Number(_) => *written.entry(table.spell(row, column)).or_insert(0) += 1,
             }
         }
         let mut alike: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
@@ -579,6 +620,10 @@ impl Spellings {
         // The parts of one table may spell a truth value both ways.
         let has_digits = written.iter().any(|(key, ..)| key == "0" || key == "1");
         for (key, text, rows) in written {
+            if let Some(kept) = keep(&text) {
+                *alike.entry(kept.clone()).or_default().entry(kept).or_insert(0) += rows;
+                continue;
+            }
             // As files with types have it; spreadsheets write `TRUE`, and PostgreSQL `t`.
             let truth = crate::table::parse_truth(&key).filter(|_| is_boolean || key.len() > 1);
             let shown = match (truth, &*one_line(&text)) {
@@ -653,7 +698,11 @@ impl RangeSearch<'_> {
         }
         let is_code = self.most_levels > INFERRED_LEVELS && names_groups(&table.header()[position]);
         let is_number = table.find_declared(position) == Some(DeclaredType::Number);
-        if !is_number && (categorical || is_code || !self.is_numeric(position, numbers, others)) {
+        let is_category = categorical || is_code || !self.is_numeric(position, numbers, others);
+        let is_open = !is_number && !is_category && self.range == RangeRequest::Sent;
+        let codes = is_open.then(|| find_codes(table, position)).flatten();
+        if !is_number && (is_category || codes.is_some()) {
+            notes.extend(codes);
             notes.extend(self.words_for_nothing(position));
             return Ok(self.category(position, notes));
         }
@@ -671,6 +720,7 @@ impl RangeSearch<'_> {
         if let Some(why) = self.running(position, &column).filter(|_| !is_kept && !is_number) {
             return Ok(Err((OmissionCause::RowKey, why.to_owned())));
         }
+        notes.extend(is_open.then(|| doubt_amounts(table, position)).flatten());
         let mut values = list_numbers(table, &column);
         if let Some(what) = pull_in_codes(&mut values) {
             notes.push(Remark::of_column(RemarkKind::Other, &table.header()[position], &what));
@@ -731,7 +781,7 @@ impl RangeSearch<'_> {
     }
 
     fn category(&self, position: usize, notes: &mut Vec<Remark>) -> Result<ColumnKind, Omission> {
-        let spellings = Spellings::of(self.table, position, 0..self.table.rows()).0;
+        let spellings = Spellings::of(self.table, position, 0..self.table.rows(), spell_fraction).0;
         let (distinct, rows) = (spellings.len(), self.table.rows());
         // Other parties may have other texts.
         if distinct == 1
@@ -800,21 +850,25 @@ impl RangeSearch<'_> {
         let mut levels: Vec<String> = levels.into_iter().map(|(text, _)| text).collect();
         levels.sort_by(|a, b| natural_order(a, b));
         let unexported = self.describe_unexported_spelling(position, &levels);
-        notes.extend(unexported.or_else(|| describe_merged(self.table, position, &levels)));
+        notes.extend(
+            unexported
+                .or_else(|| describe_merged(self.table, position, &LevelIndex::of_codes(&levels))),
+        );
         Ok(ColumnKind::Category { levels })
     }
 
     /// Says how many rows of the rarer of two classes have one of the `dropped` levels.
     fn describe_cases(&self, position: usize, dropped: &[(String, usize)]) -> Option<String> {
         let (table, target) = (self.table, self.target?);
-        let classes = Spellings::of(table, target, 0..table.rows()).0;
+        let classes = Spellings::of(table, target, 0..table.rows(), |_| None).0;
         let (class, cases) =
             classes.iter().min_by_key(|(_, rows)| *rows).filter(|_| classes.len() == 2)?;
         let rarer = LevelIndex::new(std::slice::from_ref(class));
-        let levels = LevelIndex::new(&Vec::from_iter(dropped.iter().map(|(text, _)| text.clone())));
+        let levels =
+            LevelIndex::of_codes(&Vec::from_iter(dropped.iter().map(|(text, _)| text.clone())));
         let is_lost = |row: &usize| {
             rarer.find(table.cell(*row, target)).is_some()
-                && levels.find(table.cell(*row, position)).is_some()
+                && levels.find_in(table, *row, position).is_some()
         };
         let lost = (0..table.rows()).filter(is_lost).count();
         Some(format!(". They hold {lost} of the {cases} rows of the rarer class {class:?}"))
@@ -985,7 +1039,7 @@ mod tests {
         ] {
             let text = format!("level,other\n{},x\n", cells.replace(' ', ",x\n"));
             let table = Table::parse(text.as_bytes()).unwrap();
-            let found = Spellings::of(&table, 0, 0..table.rows()).0;
+            let found = Spellings::of(&table, 0, 0..table.rows(), spell_fraction).0;
             assert_eq!(found, expected.map(|(text, rows)| (text.to_owned(), rows)), "{cells:?}");
         }
     }

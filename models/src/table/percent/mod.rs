@@ -11,13 +11,15 @@ use std::collections::{HashMap, HashSet};
 use bytes::Bytes;
 use calamine::{Data, Range, StyleRange};
 
+use super::FileFault;
 use super::column;
 
 /// What the numbers in cells are multiplied by, by row and column.
 type Factors = HashMap<(u32, u32), f64>;
 
-/// The formats of numbers that every workbook knows without saying: `0%` and `0.00%`.
-const KNOWN: [(u16, Option<f64>); 2] = [(9, Some(100.0)), (10, Some(100.0))];
+/// The formats of numbers that every workbook knows without saying: `0%` and `0.00%`, and their Thai twins.
+const KNOWN: [(u16, Option<f64>); 4] =
+    [(9, Some(100.0)), (10, Some(100.0)), (67, Some(100.0)), (68, Some(100.0))];
 
 /// Cells that show a percent sign, each with what its number is multiplied by.
 #[derive(Default)]
@@ -54,9 +56,9 @@ impl Percent {
     }
 
     /// Those of sheet number `at` of an ods file.
-    pub(super) fn of_ods(file: &Bytes, at: usize, sheet: &Range<Data>) -> Self {
+    pub(super) fn of_ods(file: &Bytes, at: usize, sheet: &Range<Data>) -> Result<Self, FileFault> {
         let (rows, columns) = sheet.end().map_or((0, 0), |(row, column)| (row + 1, column + 1));
-        Self::new(ods::cells(file, at, rows, columns).unwrap_or_default(), sheet)
+        Ok(Self::new(ods::cells(file, at, rows, columns).transpose()?.unwrap_or_default(), sheet))
     }
 
     fn new(cells: Factors, sheet: &Range<Data>) -> Self {
@@ -202,6 +204,10 @@ mod tests {
 
     /// The same as an OpenDocument sheet.
     fn ods(cells: &[(f64, u16)]) -> Vec<u8> {
+        ods_with_name("r", cells)
+    }
+
+    fn ods_with_name(second_name: &str, cells: &[(f64, u16)]) -> Vec<u8> {
         let cell = |(value, style): &(f64, u16)| {
             let kind = if *style > 0 { "percentage" } else { "float" };
             format!(
@@ -220,7 +226,7 @@ mod tests {
              <table:table-row>{}{}</table:table-row>{rows}</table:table></office:spreadsheet></office:body>\
              </office:document-content>",
             name("k"),
-            name("r")
+            name(second_name)
         );
         archive(&[
             ("mimetype", b"application/vnd.oasis.opendocument.spreadsheet"),
@@ -312,6 +318,12 @@ mod tests {
                 assert_eq!(table.cell(0, 1), Cell::Number(5.0));
             }
         }
+    }
+
+    #[test]
+    fn a_text_that_the_reader_of_ods_would_lose_is_refused() {
+        let fault = Table::parse(&ods_with_name("<![CDATA[r]]>", &[(0.05, 0)])).unwrap_err();
+        assert!(fault.to_string().contains("CDATA"), "{fault}");
     }
 
     #[test]

@@ -8,9 +8,16 @@ use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
 use super::Factors;
+use crate::table::FileFault;
 
-/// The cells of sheet number `sheet` that are percentages, within its first rows and columns.
-pub(super) fn cells(file: &Bytes, sheet: usize, rows: u32, columns: u32) -> Option<Factors> {
+/// The cells of sheet number `sheet` that are percentages, within its first rows and columns. A text in a CDATA section is
+/// a fault, because the reader of cells would take it for empty.
+pub(super) fn cells(
+    file: &Bytes,
+    sheet: usize,
+    rows: u32,
+    columns: u32,
+) -> Option<Result<Factors, FileFault>> {
     let mut archive = zip::ZipArchive::new(Cursor::new(file.clone())).ok()?;
     let content = archive.by_name("content.xml").ok()?;
     let mut reader = Reader::from_reader(BufReader::new(content));
@@ -49,10 +56,14 @@ pub(super) fn cells(file: &Bytes, sheet: usize, rows: u32, columns: u32) -> Opti
             },
             Event::End(element) if sheets == sheet + 1 => match element.name().as_ref() {
                 "table:table-row" => row = row.saturating_add(times),
-                "table:table" => return Some(cells),
+                "table:table" => return Some(Ok(cells)),
                 _ => {}
             },
-            Event::Eof => return Some(cells),
+            Event::CData(_) if sheets == sheet + 1 => {
+                let what = "has a text in a CDATA section; open the file in a spreadsheet program, and save it again";
+                return Some(Err(FileFault::at(u64::from(row) + 1, what)));
+            }
+            Event::Eof => return Some(Ok(cells)),
             _ => {}
         }
     }

@@ -199,7 +199,7 @@ impl AccessGuard {
             all.push(Finding::advice(
                 "ENROLMENT_OPEN",
                 "every user of this machine has full access to this service",
-                "run `quorate invite`; the first invitation turns on access control",
+                "invite the other roles (`quorate invite`), and start it without --enrolment open",
             ));
         }
         if !self.store.is_sealed() {

@@ -1,8 +1,7 @@
 //! Who may do what at a service: parties and services by their keys, people and programs by tokens.
 //!
-//! A service that listens on loopback alone takes everybody for its operator, as long as nobody was invited:
-//! what a first try needs. From the first invitation or token on, and wherever others can reach it, each
-//! route is for the roles that stand beside it.
+//! Each route is for the roles that stand beside it, on loopback too. Only a service that was started as open takes
+//! everybody for its operator.
 
 mod approval;
 mod confirmation;
@@ -21,7 +20,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -66,7 +64,7 @@ pub const OPERATOR_TOKEN: &str = "operator.token";
 /// File in a service's store with the root of its certificates, in PEM.
 pub const ROOT_CERTIFICATE: &str = "root.pem";
 
-/// Kind of the record that closes a service to callers without a role.
+/// Kind of the record that closed a service on loopback, before 0.10.0.
 pub const CLOSED: &str = "invited";
 /// Kind of the records with secrets that all processes on a shared store know.
 pub const SECRET: &str = "operator-token";
@@ -88,8 +86,7 @@ pub enum Enrolment {
 /// How a service meets the world, beside its own settings.
 #[derive(Clone, Default)]
 pub struct AccessSetup {
-    /// Who can enrol; when absent, everybody where the service listens on loopback alone and has invited
-    /// nobody yet.
+    /// Who can enrol. By default, only those who are invited.
     pub enrolment: Option<Enrolment>,
     /// Its address for others, as its lines name it.
     pub public_url: Option<String>,
@@ -145,9 +142,6 @@ pub trait PrincipalDirectory: Send + Sync {
 
     /// The write that gives all such jobs to a token of this name.
     fn give_unowned<'a>(&'a self, token: &'a Name) -> BoxFuture<'a, Result<Batch, Problem>>;
-
-    /// Keeps what the service worked with while everybody could call, before only those who are known can.
-    fn before_closing(&self) -> BoxFuture<'_, Result<(), Problem>>;
 
     /// Whether a party takes part in a job.
     fn has_joined<'a>(
@@ -232,12 +226,11 @@ pub struct AccessGuard {
     passthrough: Option<Passthrough>,
     /// The keys by which others know it: the earlier ones, and that of now.
     own: Vec<VerifyKey>,
-    enrolment: Option<Enrolment>,
+    is_open: bool,
     /// Whether callers from elsewhere can reach it.
     reachable: bool,
     /// Whether all of them come by a proxy that ends TLS.
     behind_tls: bool,
-    closed: AtomicBool,
     is_confirmed: tokio::sync::watch::Sender<bool>,
     /// The hash of the operator's token.
     operator: RwLock<[u8; 32]>,
@@ -318,11 +311,7 @@ impl ServiceAccess {
         let operator = RwLock::new(token.digest());
         let provider = match setup.oidc.clone() {
             Some(oidc) => {
-                let provider =
-                    LoginProvider::open(store, oidc, secret(store, "sessions").await?).await?;
-                // One start without the provider must not admit everybody.
-                store.first_record(CLOSED, "", Vec::new()).await?;
-                Some(provider)
+                Some(LoginProvider::open(store, oidc, secret(store, "sessions").await?).await?)
             }
             None => None,
         };
@@ -338,13 +327,14 @@ impl ServiceAccess {
             let pem = pem("CERTIFICATE", &root);
             private(&folder.join(ROOT_CERTIFICATE), &pem)?;
         }
+        let is_open =
+            setup.enrolment.map_or(access == Access::Anyone, |own| own == Enrolment::Open);
         let guard = AccessGuard {
-            tokens: RwLock::new(tokens::load(store).await?),
+            tokens: RwLock::new(tokens::load_valid(store, is_open).await?),
             tokens_read: Instant::now().into(),
-            closed: AtomicBool::new(store.get_record(CLOSED, "").await?.is_some()),
             is_confirmed: tokio::sync::watch::Sender::new(true),
             store: store.clone(),
-            enrolment: setup.enrolment.or((access == Access::Anyone).then_some(Enrolment::Open)),
+            is_open,
             reachable: behind || !listen.ip().to_canonical().is_loopback(),
             behind_tls: behind && url_is_secure,
             service,
@@ -513,23 +503,12 @@ impl AccessGuard {
         people.ok_or_else(|| Problem::internal(&"the directory of principals is unavailable"))
     }
 
-    /// Learns whether another process on a shared store has closed the service.
-    async fn renew(&self) -> Result<(), Problem> {
-        if self.store.is_shared()
-            && self.is_open()
-            && self.store.get_record(CLOSED, "").await?.is_some()
-        {
-            self.closed();
-        }
-        Ok(())
-    }
-
     /// Reads the tokens again that other processes on a shared store have made or revoked.
     async fn renew_tokens(&self) -> Result<(), Problem> {
         if self.store.is_shared() {
             let failed = Problem::of_failure;
             let begun = Instant::now();
-            let tokens = tokens::load(&self.store).await.map_err(failed)?;
+            let tokens = tokens::load_valid(&self.store, self.is_open).await.map_err(failed)?;
             let secret = known(&self.store, OPERATOR).await.map_err(failed)?;
             // A slow read must not bring back a token that a later read has found revoked.
             let mut newest = self.tokens_read.lock().unwrap_or_else(PoisonError::into_inner);
@@ -558,38 +537,26 @@ impl AccessGuard {
     }
 
     /// Whether everybody may enrol and call.
-    pub fn is_open(&self) -> bool {
-        match self.enrolment {
-            Some(enrolment) => enrolment == Enrolment::Open,
-            None => {
-                let alone = !self.reachable && self.provider.is_none();
-                alone && !self.closed.load(Ordering::Acquire)
+    pub const fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    /// Returns the operator whose token the caller shows, and rejects any other caller, even if the service is open. Tokens that an open service has
+    /// issued do not count.
+    ///
+    /// # Security
+    /// What such a request grants outlasts the opening.
+    pub async fn require_operator(&self, headers: &HeaderMap) -> Result<Principal, Problem> {
+        if let Some(Principal::Holder { name, role: role @ tokens::CallerRole::Operator }) =
+            self.who(headers).await?
+        {
+            let tokens = self.tokens.read().unwrap_or_else(PoisonError::into_inner);
+            if !tokens.values().any(|token| token.needs_opening && token.name.as_str() == name) {
+                return Ok(Principal::Holder { name, role });
             }
         }
-    }
-
-    /// Whether the next invitation or token closes the service to callers without a role.
-    pub fn is_about_to_close(&self) -> bool {
-        self.enrolment.is_none() && self.is_open()
-    }
-
-    /// The write that closes the service to callers without a role, once and for all; after its commit
-    /// [`AccessGuard::closed`] is called.
-    pub fn close(&self, batch: Batch) -> Batch {
-        if self.closed.load(Ordering::Acquire) {
-            batch
-        } else {
-            batch.put_record(CLOSED, "", Vec::new())
-        }
-    }
-
-    /// The commit with [`AccessGuard::close`] is done.
-    pub fn closed(&self) {
-        if !self.closed.swap(true, Ordering::AcqRel) && self.enrolment == Some(Enrolment::Open) {
-            tracing::warn!(
-                "enrolment stays open, because the service was started with --enrolment open"
-            );
-        }
+        let why = "this needs the operator's own token, although the service is open; pass the service's store with --store";
+        Err(Problem::new(StatusCode::UNAUTHORIZED, "UNAUTHENTICATED", why))
     }
 
     /// Who calls, by the token in the headers; `None` without one.
@@ -709,7 +676,8 @@ impl AccessGuard {
             Some(token) => Ok(Principal::Holder { name: token.name.to_string(), role: token.role }),
             None => refuse(
                 "TOKEN_REFUSED",
-                "this token was revoked, or is an operator token from before the service last started",
+                "this token was revoked, was issued while the service was open, or is an operator token from before the service last \
+                 started; create a new one (`quorate token create`)",
             ),
         }
     }

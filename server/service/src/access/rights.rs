@@ -146,7 +146,6 @@ pub(super) async fn allowed(
     if rights.contains(&Right::Everyone) {
         return Ok((Principal::Anyone, None));
     }
-    guard.renew().await?;
     if guard.is_open() {
         return Ok((Principal::Anyone, None));
     }

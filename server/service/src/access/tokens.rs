@@ -66,6 +66,9 @@ pub(super) struct ApiToken {
     /// Whether the token comes from a restored store, and no operator has kept it yet.
     #[serde(default)]
     pub(super) is_suspended: bool,
+    /// Whether an open service has issued it, to anybody. It is void while the service is closed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) needs_opening: bool,
 }
 
 impl ApiToken {
@@ -279,6 +282,16 @@ pub(super) async fn load(store: &Store) -> anyhow::Result<BTreeMap<[u8; 32], Api
     Ok(tokens)
 }
 
+/// Returns the tokens that count at a service.
+pub(super) async fn load_valid(
+    store: &Store,
+    is_open: bool,
+) -> anyhow::Result<BTreeMap<[u8; 32], ApiToken>> {
+    let mut tokens = load(store).await?;
+    tokens.retain(|_, token| is_open || !token.needs_opening);
+    Ok(tokens)
+}
+
 /// Returns the writes that suspend all tokens, and the names of these tokens.
 pub async fn suspend_all(store: &Store) -> anyhow::Result<(Batch, Vec<Name>)> {
     let (mut batch, mut names) = (Batch::new(), Vec::new());
@@ -348,7 +361,7 @@ async fn create(
     guard.renew_tokens().await?;
     // The caller's token may have been revoked while this request waited for the lock.
     let is_admitted = match &principal {
-        Principal::Anyone => guard.renew().await.is_ok() && guard.is_open(),
+        Principal::Anyone => guard.is_open(),
         _ => guard.who(&headers).await.is_ok_and(|caller| caller.as_ref() == Some(&principal)),
     };
     if !is_admitted {
@@ -365,9 +378,6 @@ async fn create(
     if earlier_jobs {
         given = guard.people()?.give_unowned(&name).await?;
     }
-    if guard.is_about_to_close() {
-        guard.people()?.before_closing().await?;
-    }
     let mut secret = [0; 32];
     os_rng().fill_bytes(&mut secret);
     let token = Token::new(secret);
@@ -376,15 +386,22 @@ async fn create(
     // An open service treats every caller as `anyone`, even one that shows the operator's token.
     let by = shown.filter(|_| principal == Principal::Anyone).unwrap_or_else(|| principal.name());
     let origin = Some((now_ms() / 1000, chain_creators(&guard.token_origins().await?, &by)));
-    let stored = ApiToken { name, role, expires_s, days: Some(days), origin, is_suspended: false };
+    let stored = ApiToken {
+        name,
+        role,
+        expires_s,
+        days: Some(days),
+        origin,
+        is_suspended: false,
+        needs_opening: guard.is_open(),
+    };
     let record = serde_json::to_vec(&stored).map_err(|error| Problem::internal(&error))?;
     let about = json!({ "name": stored.name, "role": role, "expires_s": expires_s });
-    let batch = guard.close(given.insert_new_record(TOKEN, &hex::encode(digest), record));
+    let batch = given.insert_new_record(TOKEN, &hex::encode(digest), record);
     let mut event = act(&guard, &principal, "token.created", about);
     event.body["by"] = by.into();
     guard.store.commit(batch.fact(event)).await?;
     turn.end().await;
-    guard.closed();
     guard.tokens.write().unwrap_or_else(PoisonError::into_inner).insert(digest, stored);
     let line = InvitationLine::Token(guard.describe_service().await, token).to_text();
     Ok((StatusCode::CREATED, Json(json!({ "line": line.as_str(), "expires_s": expires_s }))))

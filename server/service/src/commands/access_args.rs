@@ -20,8 +20,8 @@ use crate::http::tls::{TlsFiles, certificates};
 /// The flags that control access to a service.
 #[derive(Clone, Debug, Args)]
 pub struct AccessArgs {
-    /// Access without an invitation or token: `open` admits everybody, and `invited` admits nobody. By default the
-    /// service is open while it listens only on a loopback address and has issued no invitation.
+    /// Access without an invitation or token: `open` admits everybody who reaches the service, and `invited`, the default,
+    /// admits nobody. The tokens of an open service count only while it is open.
     #[arg(long, value_parser = enrolment())]
     enrolment: Option<Enrolment>,
     /// Address at which clients reach the service. Invitations and tokens contain it. The default is this machine's

@@ -102,9 +102,18 @@ pub fn parse<T: clap::Parser>(
     })
 }
 
+/// Keeps other users from all files and folders that this process or a library creates.
+fn close_new_files() {
+    use rustix::fs::Mode;
+    let others = Mode::RWXG | Mode::RWXO;
+    let before = rustix::process::umask(others);
+    rustix::process::umask(before | others);
+}
+
 /// Runs a command to its end, and reports its error.
 pub fn run(kind: ProcessKind, command: BoxFuture<'static, anyhow::Result<()>>) -> ExitCode {
     silence_closed_pipes();
+    close_new_files();
     if kind != ProcessKind::Other {
         share_heap();
     }

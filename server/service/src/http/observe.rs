@@ -144,7 +144,9 @@ pub fn end_logs() {
 pub fn init_logs(format: LogFormat, filter: &str) -> anyhow::Result<()> {
     // What a certificate lacks is said by the error of its request, with a remedy.
     let filter = EnvFilter::try_new(with_moved_modules(filter))?
-        .add_directive("rustls_platform_verifier=off".parse()?);
+        .add_directive("rustls_platform_verifier=off".parse()?)
+        // It quotes the faulty lines of a password file.
+        .add_directive("sqlx_postgres::options::pgpass=off".parse()?);
     let queue = NonBlockingBuilder::default().buffered_lines_limit(QUEUED_LINES);
     let (writer, guard) =
         queue.finish(BatchedStderr(BufWriter::with_capacity(PIPE_BYTES, std::io::stderr())));

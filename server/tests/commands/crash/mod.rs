@@ -145,14 +145,16 @@ impl Crash {
         let program = Path::new(crate::test_program());
         let prepared = LearningSource::read(kind.data(), None, &[])?.prepare(0, BANKS, folder)?;
         let address = (kind == CrashJobKind::Threshold).then(Fleet::reserve).transpose()?;
+        // The aggregator reaches the authorities through proxies, which no invitation names.
+        let mut flags = vec!["--enrolment", "open"];
         let authorities =
-            Fleet::authorities_of(program, folder, kind.authorities(), address).await?;
+            Fleet::start_authorities(program, folder, kind.authorities(), address, &flags).await?;
         let mut proxies = Vec::new();
         for authority in &authorities {
             proxies.push(Proxy::start(authority.address()?).await?);
         }
-        let urls: Vec<String> = proxies.iter().map(|proxy| proxy.url.clone()).collect();
-        let fleet = Fleet::start_at(program, folder, authorities, &urls, address).await?;
+        flags.extend(proxies.iter().flat_map(|proxy| ["--authority", &proxy.url]));
+        let fleet = Fleet::start_at(program, folder, authorities, &flags, address).await?;
         let aggregator = AggregatorClient::at(&fleet.aggregator.url()?)?;
         let rng = ChaCha20Rng::seed_from_u64(seed);
         let (deck, killed, folder) = (Vec::new(), BTreeMap::new(), folder.to_owned());

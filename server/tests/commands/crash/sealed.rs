@@ -121,7 +121,8 @@ fn finish_training(world: &mut Testbed) -> ModelFile {
     };
     let tables = BTreeMap::from(BANKS.map(read));
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let rounds = SealedCourse::fetch(world.aggregator_url.as_deref().unwrap(), model.job);
+    let aggregator = super::AggregatorClient::at(world.aggregator_url.as_deref().unwrap()).unwrap();
+    let rounds = SealedCourse::fetch(&aggregator, model.job);
     let rounds = runtime.block_on(rounds).unwrap();
     world.kill_all();
     let replay = |servers: [&str; 3]| {

@@ -64,6 +64,7 @@ fn target(name: &str, url: &str, authorization: &Value) -> Value {
 #[test]
 fn alerts_about_tokens_backups_and_a_stopped_service_fire_and_end() {
     let mut world = ProcessDeployment::start();
+    world.close("auth-1");
     let renew = |world: &ProcessDeployment, days: u32| {
         let create = format!("token create prometheus --role metrics --days {days} --store auth-1");
         world.write("token", &world.run(&create));

@@ -24,7 +24,8 @@ fn an_authority_starts_only_with_the_key_that_its_hsm_decrypts() {
     let config =
         world.write("softhsm.conf", &format!("directories.tokendir = {}/hsm", folder.display()));
     // `quorate` stands for the program, with further flags, and with this search path for `sh`.
-    let flags = format!("--listen {}", world.authority.trim_start_matches("http://"));
+    let flags =
+        format!("--enrolment open --listen {}", world.authority.trim_start_matches("http://"));
     let shell = |script: &str, pin: &str, path: &str| -> Command {
         let quorate = test_program();
         let program = format!("quorate() {{ PATH={path} exec '{quorate}' \"$@\" {flags}; }}");

@@ -43,6 +43,7 @@ impl StoredDeployment {
     /// Starts the services of the fixture `history`.
     fn start() -> Self {
         let mut world = Self::unpack("history");
+        world.testbed.is_open = |_| false;
         for (name, address) in [("auth-1", "127.0.0.1:24721"), ("auth-2", "127.0.0.1:24722")] {
             let store = world.name_store(name);
             world.testbed.authority(name).at(address).with(&store).with("--any-data-set").serve();
@@ -133,6 +134,24 @@ fn every_kind_of_record_has_a_fixture() {
     assert!(done.status.success(), "{}", text(&done.stderr));
 }
 
+#[test]
+fn a_stored_job_keeps_the_expected_values_of_its_model() {
+    let mut world = StoredDeployment::unpack_with_ports("expected-values", "expected-values");
+    world.testbed.is_open = |_| false;
+    world.testbed.authority("auth-1").at("127.0.0.1:24791").serve();
+    world.testbed.aggregator("aggregator", &[]).at("127.0.0.1:24790").serve();
+    world.accept_copy();
+    let job = &world.jobs["codes"];
+    world.testbed.run(&format!("job result {job} --token analyst.token --out model.json"));
+    let model = world.read("model.json");
+    assert_eq!(model["expected"]["amount"]["sign"], "positive");
+    world.assert_as_released("model", &model);
+    let scores = std::fs::read_to_string(world.testbed.path("expected/scores.csv")).unwrap();
+    for file in ["model.json", "expected/model.json"] {
+        assert_eq!(world.testbed.run(&format!("predict {file} codes-0.csv")), scores);
+    }
+}
+
 /// These take a minute, one after another. Other tests open a fixture of each format.
 mod long {
     use super::*;
@@ -140,6 +159,7 @@ mod long {
     #[test]
     fn stored_positions_stop_only_the_older_copies() {
         let mut world = StoredDeployment::unpack("positions");
+        world.testbed.is_open = |_| false;
         world.testbed.authority("auth-1").at("127.0.0.1:24751").serve();
         world.testbed.aggregator("aggregator", &[]).at("127.0.0.1:24750").serve();
         world.accept_copy();

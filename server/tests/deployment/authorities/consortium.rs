@@ -32,7 +32,8 @@ pub(super) struct Consortium {
 impl Consortium {
     /// Starts `auth-1`, `auth-2` and the aggregator, and enrols the parties.
     pub(super) fn deploy() -> Self {
-        let world = Testbed::new(test_program());
+        let mut world = Testbed::new(test_program());
+        world.is_open = |_| false;
         let mut all = Self { world, urls: BTreeMap::new(), tokens: 0, _ports: None };
         let authorities = ["auth-1", "auth-2"];
         authorities.iter().for_each(|name| all.start(name, ""));
@@ -66,7 +67,8 @@ impl Consortium {
     /// Starts one of the deployments that `make_upgrades.py` has left.
     pub(super) fn upgrade(past: &str) -> Self {
         let ports = reserve_ports(past);
-        let world = Testbed::new(test_program());
+        let mut world = Testbed::new(test_program());
+        world.is_open = |_| false;
         let mut unpack = Command::new("tar");
         unpack.args(["-xzf", UPGRADES, "--strip-components=1", past]).current_dir(world.folder());
         assert!(unpack.status().unwrap().success(), "{unpack:?}");

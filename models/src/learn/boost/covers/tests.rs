@@ -135,33 +135,43 @@ fn reasons_are_the_shapley_values_of_the_exported_file() {
     let (names, inputs) = model.xgboost_features(&some).unwrap();
     let count = names.len();
     let factorial = |n: usize| (1..=n).product::<usize>() as f64;
-    let shared = (Reasons::new(&model, &some), model.export(ExportFormat::Xgboost), 0);
-    let own = (covers.explain(&model, &some), covers.export_xgboost(&model), ROWS);
-    for (reasons, exported, rows) in [shared, own] {
-        let file: Value = serde_json::from_slice(&exported.unwrap().content).unwrap();
-        assert_eq!(file["learner"]["attributes"]["quorate_covers"].is_string(), rows > 0);
-        for tree in list_trees(&file) {
-            let leaves = tree["parents"].as_array().unwrap().len().div_ceil(2);
-            assert_eq!(tree["sum_hessian"][0], (rows + leaves) as f64);
-            assert!(tree["loss_changes"].as_array().unwrap().iter().all(|gain| *gain == 0.0));
-        }
-        for (found, row) in reasons.unwrap().rows.iter().zip(inputs.chunks(count)) {
-            let value = |known| -> f64 {
-                list_trees(&file).iter().map(|tree| expect(tree, 0, row, known)).sum()
+    let file = covers.export_xgboost(&model).unwrap();
+    let file: Value = serde_json::from_slice(&file.content).unwrap();
+    assert!(file["learner"]["attributes"]["quorate_covers"].is_string());
+    for tree in list_trees(&file) {
+        let leaves = tree["parents"].as_array().unwrap().len().div_ceil(2);
+        assert_eq!(tree["sum_hessian"][0], (ROWS + leaves) as f64);
+        assert!(tree["loss_changes"].as_array().unwrap().iter().all(|gain| *gain == 0.0));
+    }
+    for (found, row) in covers.explain(&model, &some).unwrap().rows.iter().zip(inputs.chunks(count))
+    {
+        let value = |known| -> f64 {
+            list_trees(&file).iter().map(|tree| expect(tree, 0, row, known)).sum()
+        };
+        let values: Vec<f64> = (0..1 << count).map(value).collect();
+        let shapley = |feature: usize| -> f64 {
+            let sets = (0..values.len()).filter(|set| set >> feature & 1 == 0);
+            let add = |set: usize| {
+                let size = set.count_ones() as usize;
+                let weight = factorial(size) * factorial(count - size - 1) / factorial(count);
+                weight * (values[set | 1 << feature] - values[set])
             };
-            let values: Vec<f64> = (0..1 << count).map(value).collect();
-            let shapley = |feature: usize| -> f64 {
-                let sets = (0..values.len()).filter(|set| set >> feature & 1 == 0);
-                let add = |set: usize| {
-                    let size = set.count_ones() as usize;
-                    let weight = factorial(size) * factorial(count - size - 1) / factorial(count);
-                    weight * (values[set | 1 << feature] - values[set])
-                };
-                sets.map(add).sum()
-            };
-            let expected = (0..count).map(shapley).chain([values[0]]);
-            assert!(expected.zip(found).all(|(a, b)| (a - b).abs() < 1e-9), "{found:?}");
-        }
+            sets.map(add).sum()
+        };
+        let expected = (0..count).map(shapley).chain([values[0]]);
+        assert!(expected.zip(found).all(|(a, b)| (a - b).abs() < 1e-9), "{found:?}");
+    }
+}
+
+#[test]
+fn a_model_without_covers_gives_no_reasons_and_exports_none() {
+    let (model, data) = train(2);
+    let fault = Reasons::new(&model, &data).err().unwrap();
+    assert_eq!(fault.to_string(), OwnCovers::NO_REASONS);
+    let file = model.export(ExportFormat::Xgboost).unwrap();
+    let file: Value = serde_json::from_slice(&file.content).unwrap();
+    for tree in list_trees(&file) {
+        assert!(tree["sum_hessian"].as_array().unwrap().iter().all(|cover| *cover == 0.0));
     }
 }
 

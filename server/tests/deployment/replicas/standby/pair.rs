@@ -73,7 +73,7 @@ impl AuthorityPair {
         let (program, flag) = testbed.choose_program("authority --name");
         let mut command = isolated_command(program);
         command.current_dir(testbed.folder()).args(flag.split(' ')).arg(self.name);
-        command.args(["--listen", &self.addresses[copy].to_string()]);
+        command.args(["--enrolment", "open", "--listen", &self.addresses[copy].to_string()]);
         command
     }
 
