@@ -53,7 +53,7 @@ fn no_command_writes_what_another_user_can_read() {
     std::fs::create_dir(world.path("own")).unwrap();
     for bank in 1..=3 {
         let row = |row: usize| format!("{},{}\n", row % 97 + bank, u8::from(row % 97 > 70));
-        let rows = String::from_iter((0..300).map(row));
+        let rows = String::from_iter((0..400).map(row));
         world.write(&format!("{bank}.csv"), &format!("amount,fraud\n{rows}"));
     }
     let schema = world.run("schema infer 1.csv --target fraud");
@@ -88,7 +88,7 @@ fn no_command_writes_what_another_user_can_read() {
         job
     };
     train("--epsilon 4 --title 2026-05", ["monthly", "second", "third"]);
-    let job = train("", ["a", "b", "c"]);
+    let job = train("--validation-fraction 0.5", ["a", "b", "c"]);
     world.write("policy.txt", &shell.run("log policy --store b"));
     let reader = shell.run("backup --make-key reader.key");
     for line in [
