@@ -2,6 +2,7 @@
 
 import json
 import urllib.request
+from pathlib import Path
 
 import openapi_spec_validator
 from openapi_schema_validator import OAS31Validator
@@ -23,8 +24,9 @@ ANSWERS = {
 }
 
 
-def ask(url):
-    with urllib.request.urlopen(url, timeout=60) as answer:
+def ask(url, token):
+    request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"})
+    with urllib.request.urlopen(request, timeout=60) as answer:
         return json.load(answer)
 
 
@@ -40,11 +42,13 @@ def test_documents_are_valid_and_describe_the_answers():
         q.run(lambda party: party.open(job).sum([1, party.index]))
         services = {"aggregator": q.aggregator_url, "authority": q.authority_urls[0]}
         for service, paths in ANSWERS.items():
-            document = ask(f"{services[service]}/v1/openapi.json")
+            store = {"aggregator": "aggregator", "authority": "authority-0"}[service]
+            operator = Path(q._folder.name, store, "operator.token").read_text().strip()
+            document = ask(f"{services[service]}/v1/openapi.json", operator)
             openapi_spec_validator.validate(document)
             for path in paths:
                 content = document["paths"][path]["get"]["responses"]["200"]["content"]
-                answer = ask(services[service] + path.format(job=job))
+                answer = ask(services[service] + path.format(job=job), operator)
                 assert answer or path in ("/v1/tokens", "/v1/budget")
                 fits(document, content["application/json"], answer)
 

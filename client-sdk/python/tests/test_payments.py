@@ -61,6 +61,7 @@ def run_banks(q, folder, accounts):
     try:
         for bank, table in accounts.items():
             table.to_csv(folder / f"{bank}.csv", index=False)
+            binary.run("join", "--store", str(folder / bank), stdin=q.invite(bank))
             line = f"party --name {bank} --store {bank} --data {bank}.csv --auto-join --keep-running --jobs 2"
             line += f" --aggregator {q.aggregator_url} --authority {q.authority_urls[0]}"
             with (folder / f"{bank}.log").open("w") as log:
@@ -84,7 +85,9 @@ def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
     )
     with quorate.local(["network"], authorities=1) as q:
         (network,) = q.parties
-        create = ["job", "create", "--aggregator", q.aggregator_url]
+        (tmp_path / "token").write_text(q.token)
+        creator = ["--token", str(tmp_path / "token")]
+        create = ["job", "create", *creator]
         with run_banks(q, tmp_path, make_accounts(suspended)):
             flags = ["--payments", "network", *BANKS, "--exact", "--rounds", "3"]
             training = network.open(binary.run(*create, *flags).strip())
@@ -93,9 +96,8 @@ def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
             file = network.open(scoring).payments(payments=new)
 
             # As after `--retain`.
-            binary.run("job", "delete", training.id, "--yes", "--aggregator", q.aggregator_url)
+            binary.run("job", "delete", training.id, "--yes", *creator)
             kept = quorate.Job(network._open.core, training.id)
-            # The first token closes the aggregator.
             store = f"--store={q._folder.name}/aggregator"
             token = binary.run("token", "create", "scorer", store, "--role=creator")
             with pytest.raises(quorate.Refused):

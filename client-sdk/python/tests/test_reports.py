@@ -61,25 +61,25 @@ def test_the_dossier_is_that_of_the_command(q, model, tmp_path, monkeypatch):
     evaluation = q.run(lambda party: party.open(job).evaluate(rows.iloc[party.index :: 3]))[0]
     assert evaluation.changes_since(model) == []
     jobs, page = (model.document["job"], job), tmp_path / "dossier.html"
-    flags = ["--aggregator", q.aggregator_url, "--json", "--purpose=- finds fraud"]
-    expected = json.loads(command("dossier", *jobs, *flags))
+    flags = ["--token", "-", "--json", "--purpose=- finds fraud"]
+    expected = json.loads(binary.run("dossier", *jobs, *flags, stdin=q.token))
     monkeypatch.setenv("QUORATE_TOKEN", str(tmp_path / "missing.txt"))
     assert q.aggregator.dossier(*jobs, out=page, purpose="- finds fraud") == expected
     assert "- finds fraud" in page.read_text()
     with pytest.raises(quorate.Refused) as failure:
         q.aggregator.dossier("0" * 64)
-    assert failure.value.code == "UNKNOWN_JOB"
+    assert failure.value.code == "FORBIDDEN"
 
 
 def test_the_program_gets_the_token_of_the_aggregator():
     with quorate.local(parties=3) as q:
         job = q.create(quorate.Sum(dim=1, max_abs=10, parties=3))
         q.run(lambda party: party.open(job).sum([party.index]))
-        flags = ["--store", f"{q._folder.name}/aggregator", "--role", "creator", "--earlier-jobs"]
-        token = command("token", "create", "analyst", *flags)
-        assert quorate.Aggregator(q.aggregator_url, token=token).result(job)["sum"] == [3]
+        flags = ["--store", f"{q._folder.name}/aggregator", "--role", "creator"]
+        other = command("token", "create", "analyst", *flags)
+        assert quorate.Aggregator(q.aggregator_url, token=q.token).result(job)["sum"] == [3]
         with pytest.raises(quorate.Refused):
-            q.aggregator.result(job)
+            quorate.Aggregator(q.aggregator_url, token=other).result(job)
 
 
 def test_a_result_is_the_model_of_its_round(q, model):
@@ -89,9 +89,12 @@ def test_a_result_is_the_model_of_its_round(q, model):
 
 
 def test_unlearning_writes_a_job_or_a_model_and_warns(q, schema, model, tmp_path):
-    # Local parties have consented to be seen alone, so the exact job needs no warning.
-    found = q.aggregator.unlearn(model.document["job"], "party-2", out=tmp_path / "job.toml")
-    assert (found["retrain"], found["consent"], found["needs_consent"]) == ("exact", True, False)
+    # The authorities tell a creator nothing about consents.
+    with pytest.warns(UserWarning, match="could not ask every authority"):
+        found = q.aggregator.unlearn(
+            model.document["job"], "party-2", out=tmp_path / "job.toml", retrain="exact"
+        )
+    assert (found["retrain"], found["consent"], found["needs_consent"]) == ("exact", None, True)
     assert model.absent_parties == []
     assert "model_hash" not in found and "[boost]" in (tmp_path / "job.toml").read_text()
 

@@ -208,9 +208,9 @@ def test_evaluations_give_the_same_figures(name, model, figures, tmp_path):
     assert judged(model, frame, schema) == figures
 
 
-def test_what_does_not_fit_is_a_warning(model):
+def test_what_is_tolerated_is_still_a_warning(model):
     with pytest.warns(UserWarning, match="column amount: .* are beyond the job's range"):
-        model.scores(PLAIN.assign(amount=PLAIN.amount * 100))
+        model.tolerate(1).scores(PLAIN.assign(amount=PLAIN.amount * 100))
 
 
 def test_a_job_without_its_sum_says_so(model):

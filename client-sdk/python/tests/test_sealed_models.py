@@ -30,12 +30,14 @@ def test_reasons_use_own_covers_and_equal_those_of_xgboost(tmp_path):
     assert own == models[1] == shared and own.covers != models[1].covers
     assert {sum(tree) for tree in own.covers["leaf_rows"]} == {1000}
 
-    for model in (own, shared):
-        booster = model.to_xgboost()
-        assert (booster.attr("quorate_covers") is None) == (model is shared)
-        features = xgboost.DMatrix(model.features(rows), feature_names=booster.feature_names)
-        ours = pd.DataFrame(model.contributions(rows)).to_numpy()
-        assert np.abs(booster.predict(features, pred_contribs=True) - ours).max() < 1e-4
+    booster = own.to_xgboost()
+    assert booster.attr("quorate_covers") and shared.to_xgboost().attr("quorate_covers") is None
+    features = xgboost.DMatrix(own.features(rows), feature_names=booster.feature_names)
+    ours = pd.DataFrame(own.contributions(rows)).to_numpy()
+    assert np.abs(booster.predict(features, pred_contribs=True) - ours).max() < 1e-4
+    for explain in (shared.contributions, shared.reasons):
+        with pytest.raises(quorate.Error, match="gives no reasons without"):
+            explain(rows)
 
     scores, inputs = own.scores(rows)[:, 1:], rows.drop(columns="fraud")
     own.export("onnx", tmp_path / "model.onnx")

@@ -56,8 +56,10 @@ def test_a_superlink_gets_the_mean_of_its_supernodes(tmp_path):
             start("flower-superlink", "--port", link, "--disable-runtime-dependency-installation")
             until_open(link)
             for number in range(3):
+                store = str(tmp_path / f"bank-{number}")
+                quorate.binary.run("join", "--store", store, stdin=q.invite(f"bank-{number}"))
                 config = {
-                    "quorate-store": tmp_path / f"bank-{number}",
+                    "quorate-store": store,
                     "quorate-name": f"bank-{number}",
                     "quorate-aggregator": q.aggregator_url,
                     "quorate-authorities": ",".join(q.authority_urls),
@@ -70,7 +72,7 @@ def test_a_superlink_gets_the_mean_of_its_supernodes(tmp_path):
                     *("--superlink", link_at, "--port", free_port()),
                     *("--node-config", f"number={number} {told}"),
                 )
-            settings = f'aggregator="{q.aggregator_url}"'
+            settings = f'aggregator="{q.aggregator_url}" token="{q.token}"'
             line = [PROGRAMS / "flwr", "run", app, "here", "--stream", "--run-config", settings]
             done = subprocess.run(line, env=env, capture_output=True, text=True, timeout=300)
         logs = "\n".join(log.read_text() for log in tmp_path.glob("*.log"))

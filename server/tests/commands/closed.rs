@@ -103,7 +103,7 @@ fn no_command_writes_what_another_user_can_read() {
         "party check-rows joint.json ../1.csv --out suspects.csv --repaired repaired.csv",
         "party exposed-rows joint.json ../1.csv --out exposed.csv",
         "log export --store ../agg --out logs",
-        "log export --store ../auth-1 --out logs",
+        "log export --store ../auth-1 --out logs --with-sets",
         "log receipt 2 --store ../agg --out receipt.cose",
         "verify logs --policy ../policy.txt --page proof.html",
         &format!("backup --store ../auth-1 --to {reader} --out auth-1.age"),
