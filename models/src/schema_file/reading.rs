@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::{PartySchema, SchemaDocument};
 use crate::error::LearnError;
 use crate::rows::data::UnusableValues;
-use crate::score::misreading::find_other_numbers;
 use crate::table::sketch::RowSelection;
 use crate::table::{CellValue, ReadOptions, Table, TableOrigin, name_key};
 use crate::words::key;
@@ -82,15 +81,6 @@ impl SchemaDocument {
             (loss.share() > MOST_NEGATIVE).then_some(loss)
         };
         self.list_unsigned().into_iter().filter_map(count).collect()
-    }
-
-    /// Returns the first column whose signs or sizes mostly contradict this file. `table` has the job's names.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn find_other_numbers(&self, table: &Table) -> Option<String> {
-        let inputs = self.adapt_inputs();
-        let columns = inputs.iter().map(|(column, _)| column);
-        find_other_numbers(table, columns, (&self.list_expected(), "your schema file"))
     }
 
     /// Returns a sentence for each column whose sign contradicts this file. `table` has the job's names.

@@ -7,6 +7,7 @@ use super::scoring::OTHERWISE;
 use crate::rows::data::UnusableValues;
 use crate::rows::expected::{Expectations, ExpectedValues};
 use crate::rows::units::{LEAST_ROWS, MOST_LOST};
+use crate::schema_file::SchemaDocument;
 use crate::table::{CellValue, Table};
 use crate::words::{figure, key};
 
@@ -45,6 +46,17 @@ pub(crate) fn find_other_numbers<'a>(
     let mut found = columns.into_iter().filter_map(judge);
     let first = found.find(|own| own.rows >= LEAST_ROWS && own.share > MOST_LOST)?;
     Some(format!("{}: {}", table.name(), first.text))
+}
+
+impl SchemaDocument {
+    /// Returns the first column whose signs or sizes mostly contradict this file. `table` has the job's names.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn find_other_numbers(&self, table: &Table) -> Option<String> {
+        let inputs = self.adapt_inputs();
+        let columns = inputs.iter().map(|(column, _)| column);
+        find_other_numbers(table, columns, (&self.list_expected(), "your schema file"))
+    }
 }
 
 /// Returns how many of the `missing` values in so many `rows` exceed the share of the training.
