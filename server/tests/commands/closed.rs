@@ -105,7 +105,7 @@ fn no_command_writes_what_another_user_can_read() {
         "log export --store ../agg --out logs",
         "log export --store ../auth-1 --out logs --with-sets",
         "log receipt 2 --store ../agg --out receipt.cose",
-        "verify logs --policy ../policy.txt --page proof.html",
+        &format!("verify logs --policy ../policy.txt --job {job} --page proof.html"),
         &format!("backup --store ../auth-1 --to {reader} --out auth-1.age"),
         "store backup --store ../agg --out copy",
         "token create anna --role operator --store ../auth-1 >anna.token",
