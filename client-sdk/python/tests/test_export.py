@@ -135,7 +135,13 @@ def test_other_systems_tell_the_same_scores(document, seed, tmp_path, java):
     booster = xgboost.Booster(model_file=tmp_path / "trees.json")
     model.save(tmp_path / "model.json")
     rows.to_csv(tmp_path / "rows.csv", index=False)
-    asked = [binary.path(), "predict", tmp_path / "model.json", tmp_path / "rows.csv"]
+    asked = [
+        binary.path(),
+        "predict",
+        "--max-unusable-share=1",
+        tmp_path / "model.json",
+        tmp_path / "rows.csv",
+    ]
     features = tmp_path / "features.csv"
     subprocess.run([*asked, "--features", features], check=True, capture_output=True)
     found = booster.predict(xgboost.DMatrix(pd.read_csv(features, dtype=np.float32)))

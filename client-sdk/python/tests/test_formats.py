@@ -219,7 +219,10 @@ def run(*arguments):
 
 
 def schema(path):
-    inferred = tomllib.loads(run("schema", "infer", str(path), "--target", "late"))
+    return tomllib.loads(run("schema", "infer", str(path), "--target", "late"))
+
+
+def without_formats(inferred):
     return {key: value for key, value in inferred.items() if key not in ("decimal", "dates")}
 
 
@@ -256,10 +259,10 @@ def test_a_table_is_the_same_in_every_file(tmp_path, name, saved):
     styles = [style for _, style in table.values()]
     plain = tmp_path / "rows.csv"
     by_text(comma=False)(plain, names, rows, styles)
-    expected = schema(plain)
+    expected = without_formats(schema(plain))
     other = tmp_path / saved
     SAVED[saved](other, names, rows, styles)
-    assert schema(other) == expected
+    assert without_formats(schema(other)) == expected
     days = [name for name, (_, style) in table.items() if style in (DAYS, TIMES)]
     assert model_hash(other, expected, days) == model_hash(plain, expected, days)
 

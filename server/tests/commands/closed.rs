@@ -205,7 +205,7 @@ fn an_open_deployment_is_closed_without_changing_its_addresses() {
 #[test]
 fn no_log_has_a_line_of_a_password_file() {
     let world = Testbed::new(test_program());
-    let passwords = world.write("passwords", "127.0.0.1:quorate:horse-battery\n");
+    let passwords = world.write("passwords", "127.0.0.1:1:quorate:horse-battery\n");
     std::fs::set_permissions(&passwords, std::fs::Permissions::from_mode(0o600)).unwrap();
     world.write("key", &"k".repeat(32));
     // The service reads the file, and then refuses the mode.
