@@ -71,6 +71,8 @@ async fn sealed_trees(
     let (header, rows) = text.split_once('\n').context("a header")?;
     world.testbed.write("all.csv", text);
     let schema = world.command("schema infer all.csv --target good --ignore id --ignore fold")?;
+    world.testbed.write("own.toml", &schema);
+    let schema = world.command("schema check own.toml")?;
     // Edition 6 has the same runs as its successor, and splits that need no server's keys to check.
     let head = "title = 't'\nmax_parties = 3\nquorum = 3\n[boost]\nedition = 6\ntrees = 8";
     world.testbed.write("job.toml", &format!("{head}\n[boost.schema]\n{schema}"));
