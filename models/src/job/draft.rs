@@ -221,10 +221,10 @@ impl JobDraft {
         }
     }
 
-    /// Returns the classes of the job's tables, unless a finished model has set them.
-    pub(crate) fn classes_mut(&mut self) -> Option<&mut Vec<String>> {
+    /// Returns the schema of a horizontal job with a target, unless a finished model has set it.
+    fn schema_mut(&mut self) -> Option<&mut Schema> {
         if self.trees_mut().is_some() {
-            return self.trees_mut().map(|trees| &mut trees.schema.classes);
+            return self.trees_mut().map(|trees| &mut trees.schema);
         }
         let tuned = self.tune.as_mut().and_then(|tune| tune.train.as_mut());
         let scored = self.evaluate.as_mut().filter(|table| table.model.is_none());
@@ -234,31 +234,29 @@ impl JobDraft {
             self.bayes.as_mut().map(|table| &mut table.schema),
             scored.map(|table| &mut table.schema),
         ];
-        let of_schema = schemas.into_iter().flatten().next().map(|schema| &mut schema.classes);
-        of_schema.or_else(|| match &mut self.vertical.as_mut()?.target_kind {
+        schemas.into_iter().flatten().next()
+    }
+
+    /// Returns the classes of the job's tables, unless a finished model has set them.
+    pub(crate) fn classes_mut(&mut self) -> Option<&mut Vec<String>> {
+        if self.schema_mut().is_some() {
+            return self.schema_mut().map(|schema| &mut schema.classes);
+        }
+        match &mut self.vertical.as_mut()?.target_kind {
             TargetKind::Classes(classes) => Some(classes),
             TargetKind::Real { .. } => None,
-        })
+        }
     }
 
     /// Returns the columns of the job's tables, unless a finished model has set them.
     pub(crate) fn list_new_columns(&mut self) -> Vec<&mut Column> {
-        if self.trees_mut().is_some() {
-            return self.trees_mut().into_iter().flat_map(|own| &mut own.schema.columns).collect();
+        if self.schema_mut().is_some() {
+            return self.schema_mut().into_iter().flat_map(|schema| &mut schema.columns).collect();
         }
-        let tuned = self.tune.as_mut().and_then(|tune| tune.train.as_mut());
-        let scored = self.evaluate.as_mut().filter(|table| table.model.is_none());
-        let schemas = [
-            self.train.as_mut().or(tuned).map(|table| &mut table.schema),
-            self.tree.as_mut().map(|table| &mut table.schema),
-            self.bayes.as_mut().map(|table| &mut table.schema),
-            self.stats.as_mut().map(|table| &mut table.schema),
-            scored.map(|table| &mut table.schema),
-        ];
+        let described = self.stats.iter_mut().flat_map(|table| &mut table.schema.columns);
         let trained = self.vertical.as_mut().filter(|spec| spec.needs_target());
         let blocks = trained.into_iter().flat_map(|spec| &mut spec.blocks);
-        let of_schemas = schemas.into_iter().flatten().flat_map(|schema| &mut schema.columns);
-        of_schemas.chain(blocks.flat_map(|block| &mut block.columns)).collect()
+        described.chain(blocks.flat_map(|block| &mut block.columns)).collect()
     }
 
     /// Returns a warning for each column whose listed levels or classes no table can keep apart.
