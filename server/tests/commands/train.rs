@@ -239,15 +239,7 @@ fn no_role_survives_a_signal() {
         let folder = TrainingFolder::new();
         let mut command = folder.command(&format!("{TABLES} --target fraud --rounds 1000"));
         let mut training = command.stderr(Stdio::null()).spawn().unwrap();
-        wait_until("a party", || {
-            folder
-                .0
-                .path("tmp")
-                .read_dir()
-                .unwrap()
-                .any(|own| own.unwrap().path().join("Training/c/store").exists())
-        });
-        assert_eq!(folder.count_processes(), 6);
+        wait_until("three services and three parties", || folder.count_processes() == 6);
         assert!(
             Command::new("kill")
                 .args(["-s", signal, &training.id().to_string()])
