@@ -7,7 +7,7 @@ use quorate_protocols::workload::{Column, Schema};
 use super::{DecisionTree, Holds, InputKind, ModelSums, PortableModel, Test, edge_where};
 use crate::error::LearnError;
 use crate::table::usual_spellings::{TextLevels, texts};
-use crate::table::{Cell, LevelIndex, OwnTable};
+use crate::table::{Cell, LevelIndex, OwnTable, TextMap};
 
 /// Returns the own number at which the job's number crosses an `edge`. With a positive `unit`, the numbers below it are below
 /// the edge; with a negative one, the others are.
@@ -48,7 +48,11 @@ impl TextLevels {
         };
         let levels = Vec::from_iter(values.values().map(|job| find(job).unwrap_or(self.other)));
         let own_texts = Vec::from_iter(values.keys().cloned());
-        let own_index = LevelIndex::of_codes(&own_texts);
+        let own_index = if TextMap::new(values).keeps_spellings {
+            LevelIndex::of_codes(&own_texts)
+        } else {
+            LevelIndex::new(&own_texts)
+        };
         let own = texts(&own_texts, &own_index);
         // Only an empty cell follows the line for the empty text.
         let is_listed = |place: u32| !own_texts[place as usize].is_empty();

@@ -250,3 +250,25 @@ fn inference_reports_the_kind_and_the_column_of_each_remark() {
     );
     assert_eq!(report.omitted[1].to_remark().text, "column gap is left out: it is empty");
 }
+
+#[test]
+fn a_values_line_matches_fractions_by_value_unless_the_file_lists_two_spellings() {
+    let read = |levels: &[&str]| {
+        let levels = Vec::from_iter(levels.iter().map(|level| (*level).to_owned()));
+        let mut file: PartySchema =
+            toml::from_str("columns = []\nvalues.town = { \"1.5\" = \"Bonn\" }").unwrap();
+        file.columns.push(Column { name: "town".into(), kind: ColumnKind::Category { levels } });
+        let mut table = Table::parse(b"town,n\n1.5,1\n1.50,2\n2.5,3\n").unwrap();
+        table.adapt(&file.own()).unwrap();
+        let cells = [0, 1, 2].map(|row| table.spell(row, 0).to_string());
+        (cells, file.adapted().columns[0].kind.levels().to_vec())
+    };
+    for listed in ["1.5", "1.50"] {
+        let (cells, levels) = read(&[listed, "2.5"]);
+        assert_eq!(cells, ["Bonn", "Bonn", "2.5"]);
+        assert_eq!(levels, ["2.5", "Bonn"]);
+    }
+    let (cells, levels) = read(&["1.5", "1.50", "2.5"]);
+    assert_eq!(cells, ["Bonn", "1.50", "2.5"]);
+    assert_eq!(levels, ["1.50", "2.5", "Bonn"]);
+}

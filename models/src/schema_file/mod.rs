@@ -32,7 +32,8 @@ use crate::schema_file::inference::infer::{
     Hints, INFERRED_LEVELS, LeftOut, infer_sent_columns, infer_sent_schema, into_released,
 };
 use crate::table::{
-    OwnColumns, ReadOptions, Reading, Table, TimePart, identify_level, name_key, one_line,
+    OwnColumns, ReadOptions, Reading, Table, TextMap, TimePart, find_twin_spellings, name_key,
+    one_line,
 };
 pub use agreement::{SchemaCheck, agree_on};
 pub use document::SchemaDocument;
@@ -244,9 +245,25 @@ impl PartySchema {
     /// What the party's data call otherwise than the job.
     #[must_use]
     pub fn own(&self) -> OwnColumns {
-        let (rename, values, units) =
-            (self.rename.clone(), self.values.clone(), self.units.clone());
-        OwnColumns { rename, values, units }
+        let complete = |column: &String| (column.clone(), self.complete_values(column));
+        let values = self.values.keys().map(complete).collect();
+        OwnColumns { rename: self.rename.clone(), values, units: self.units.clone() }
+    }
+
+    /// Returns the `values` line of a job's column. Listed levels that only their spelling keeps apart stay as they are.
+    fn complete_values(&self, column: &str) -> BTreeMap<String, String> {
+        let key = name_key(column);
+        let Some((_, line)) = self.values.iter().find(|(name, _)| name_key(name) == key) else {
+            return BTreeMap::new();
+        };
+        let renamed = self.map_names();
+        let listed = self.columns.iter().filter(|listed| name_key(&renamed(&listed.name)) == key);
+        let levels = listed.flat_map(|listed| listed.kind.levels());
+        let mut line = line.clone();
+        for level in find_twin_spellings(levels) {
+            line.entry(level.clone()).or_insert_with(|| level.clone());
+        }
+        line
     }
 
     /// Returns the schema of a job on tables that fit this file, and which of two classes the job looks for.
@@ -271,14 +288,10 @@ impl PartySchema {
 
     /// The texts of a column as the job writes them.
     fn in_job(&self, column: &str, texts: &[String]) -> Vec<String> {
-        let key = name_key(column);
-        let values = self.values.iter().find(|(column, _)| name_key(column) == key);
-        let values = values.into_iter().flat_map(|(_, values)| values);
-        let values: BTreeMap<String, &String> =
-            values.map(|(own, job)| (identify_level(own), job)).collect();
+        let line = self.complete_values(column);
+        let job_texts = TextMap::new(&line);
         let mut seen = BTreeSet::new();
-        let texts =
-            texts.iter().map(|text| values.get(&identify_level(text)).map_or(text, |job| *job));
+        let texts = texts.iter().map(|text| job_texts.find(text).unwrap_or(text));
         texts.filter(|text| seen.insert(*text)).cloned().collect()
     }
 

@@ -95,12 +95,13 @@ pub(crate) use formats::as_word;
 pub(crate) use header::{list_names, shorten};
 pub use numbers::{CellValue, Decimal, NumberFormatEvidence};
 pub use origin::TableOrigin;
+pub(crate) use own::TextMap;
 pub use own::{OwnColumns, OwnTable};
 pub(crate) use time_parts::{DerivedTimes, TimePart};
 pub use vectors::{EncodedLine, VectorFile};
 pub(crate) use words::{
-    LONGEST_SCIENTIFIC, are_truths, canonical, code_key, folded, identify_level, meaning, name_key,
-    natural_order, one_line, range, shorten_number,
+    LONGEST_SCIENTIFIC, are_truths, canonical, code_key, find_twin_spellings, folded,
+    identify_level, meaning, name_key, natural_order, one_line, range, shorten_number,
 };
 pub use words::{LevelIndex, spreadsheet_text};
 pub(crate) use zones::TimeZone;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::column::CellStore;
-use super::words::{identify_level, name_key};
+use super::words::{find_twin_spellings, identify_level, meaning, name_key};
 use super::{Cell, Formats, Table, TimePart, TimeZone};
 use crate::error::LearnError;
 
@@ -77,6 +77,30 @@ impl OwnColumns {
             own.units.retain(|column, _| name_key(column) != key);
         }
         own
+    }
+}
+
+/// The texts of one `values` line, each with the job's.
+pub(crate) struct TextMap<'a> {
+    by_key: BTreeMap<String, &'a String>,
+    /// Whether the line lists two spellings of one fraction. Otherwise fractions match by value, as stored models expect.
+    pub(crate) keeps_spellings: bool,
+}
+
+impl<'a> TextMap<'a> {
+    pub(crate) fn new(line: &'a BTreeMap<String, String>) -> Self {
+        let keeps_spellings = !find_twin_spellings(line.keys()).is_empty();
+        let mut map = Self { by_key: BTreeMap::new(), keeps_spellings };
+        map.by_key = line.iter().map(|(text, job_text)| (map.identify(text), job_text)).collect();
+        map
+    }
+
+    fn identify(&self, text: &str) -> String {
+        if self.keeps_spellings { identify_level(text) } else { meaning(text) }
+    }
+
+    pub(crate) fn find(&self, text: &str) -> Option<&'a String> {
+        self.by_key.get(&self.identify(text)).copied()
     }
 }
 
@@ -152,8 +176,7 @@ impl Table {
         }
         for (name, texts) in &own.values {
             let position = self.position(name)?;
-            let texts: BTreeMap<String, &str> =
-                texts.iter().map(|(own, theirs)| (identify_level(own), theirs.as_str())).collect();
+            let texts = TextMap::new(texts);
             let mut store = if self.columns[position].is_isolated {
                 CellStore::by_cell(self.options.fixed_decimal())
             } else {
@@ -161,8 +184,8 @@ impl Table {
             };
             for row in 0..self.rows {
                 match self.cell(row, position) {
-                    Cell::Empty => store.push(texts.get("").unwrap_or(&"")),
-                    cell => match texts.get(&identify_level(&self.spell(row, position))) {
+                    Cell::Empty => store.push(texts.find("").map_or("", String::as_str)),
+                    cell => match texts.find(&self.spell(row, position)) {
                         Some(text) => store.push(text),
                         None if self.columns[position].store.has_final_zeros(row) => {
                             store.push(&self.spell(row, position));

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use quorate_protocols::workload::{Column, ColumnKind, Workload};
 use unicode_normalization::UnicodeNormalization as _;
@@ -86,6 +86,16 @@ pub(crate) fn spell_fraction(text: &str) -> Option<String> {
 /// As [`meaning`], but fractions stay as they are written, because `1.1` and `1.10` may be two versions.
 pub(crate) fn identify_level(text: &str) -> String {
     spell_fraction(text).unwrap_or_else(|| meaning(text))
+}
+
+/// Returns those of some texts that differ from another one only in how they write a fraction, such as `1.1` and `1.10`.
+pub(crate) fn find_twin_spellings<'a>(texts: impl Iterator<Item = &'a String>) -> Vec<&'a String> {
+    let mut by_value: BTreeMap<String, BTreeMap<String, &String>> = BTreeMap::new();
+    for text in texts {
+        by_value.entry(meaning(text)).or_default().insert(identify_level(text), text);
+    }
+    let twins = by_value.into_values().filter(|spellings| spellings.len() > 1);
+    twins.flat_map(BTreeMap::into_values).collect()
 }
 
 /// Makes the fractions among the levels of a new model's column match as they are written. In a stored category they match by value.
