@@ -267,6 +267,8 @@ fn table(columns: &[DrawnColumn]) -> Table {
 #[test]
 fn schemas_leave_out_identifiers_and_times_and_nothing_else() {
     const TIMES: [&str; 2] = ["created_ts", "feld_22"];
+    // Codes are categories, and these have too few rows of each value.
+    const RARE_CODES: [&str; 2] = ["plz", "mcc"];
     let mut wrong = Vec::new();
     for seed in 0..16 {
         let columns = payments(seed);
@@ -283,7 +285,11 @@ fn schemas_leave_out_identifiers_and_times_and_nothing_else() {
         }
         for DrawnColumn { name, cells } in ordinary.iter().filter(|column| !has(column.name)) {
             let why = left_out.iter().find(|out| out.column == *name);
-            if !why.is_some_and(|out| TIMES.contains(name) && out.why.contains("since 1970")) {
+            let is_expected = why.is_some_and(|out| {
+                TIMES.contains(name) && out.why.contains("since 1970")
+                    || RARE_CODES.contains(name) && out.why.contains("at least 20 rows")
+            });
+            if !is_expected {
                 wrong.push(format!(
                     "seed {seed}: {name} is missing, such as {:?}: {why:?}",
                     cells[0]
