@@ -57,7 +57,7 @@ def measure(
         def is_aligned() -> bool:
             # The number of steps is known once the label holder has aligned its rows.
             status = services.read(f"/v1/jobs/{job}")
-            return status["rounds"] > 0 and status["phase"] != "gathering"
+            return status["rounds"] > 0 and status["phase"] != "Gathering"
 
         wait_until(is_aligned, services)
         roles = {role: measure_process(process.pid) for role, process in services.running.items()}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_server::bench::cpu_ns;
+use quorate_server::demo::bench::cpu_ns;
 use serde::Serialize;
 
 /// CPU time and bytes of one batch.

@@ -18,7 +18,9 @@ use quorate_crypto::threshold::paillier::single::{self, PrivateKey, SinglePublic
 use quorate_crypto::threshold::paillier::testkit::INSECURE_TEST_PRIMES;
 use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, own_products, residuals};
 use quorate_protocols::workload::{Block, LabelPrivacy, VerticalSpec};
-use quorate_server::bench::vertical::local::{LocalJob, LocalJobPlan, RowSource, VerticalCosts};
+use quorate_server::demo::bench::vertical::local::{
+    LocalJob, LocalJobPlan, RowSource, VerticalCosts,
+};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 use serde::Serialize;

@@ -10,7 +10,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     Block, Column, ColumnKind, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec,
 };
-use quorate_server::bench::vertical::local::RowSource;
+use quorate_server::demo::bench::vertical::local::RowSource;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 

@@ -317,8 +317,8 @@ fn report_remaining_access(person: &str, tokens: &[TokenDetails]) {
 /// Distinguishes a service that cannot store a revocation from one that does not answer.
 fn explain_revocation(error: CallError) -> anyhow::Error {
     match error {
-        CallError::Unreachable { peer, why }
-            if OutageCause::of(&why) == OutageCause::Answered(Code::Unavailable.as_str()) =>
+        CallError::Unreachable { peer, cause: OutageCause::Answered(code), .. }
+            if code == Code::Unavailable.as_str() =>
         {
             anyhow::anyhow!(
                 "{peer} cannot write to its store, so the revocation failed and the token may still work; check whether the \
@@ -383,11 +383,12 @@ mod tests {
 
     #[test]
     fn a_store_that_rejects_writes_is_not_reported_as_an_outage() {
-        let explain = |why: &str| {
-            let error = CallError::Unreachable { peer: "agg".to_owned(), why: why.to_owned() };
+        let explain = |cause| {
+            let error =
+                CallError::Unreachable { peer: "agg".to_owned(), why: String::new(), cause };
             explain_revocation(error).to_string()
         };
-        assert!(explain("UNAVAILABLE try again later").contains("may still work"));
-        assert!(explain("connection refused").contains("cannot be reached"));
+        assert!(explain(OutageCause::Answered("UNAVAILABLE".into())).contains("may still work"));
+        assert!(explain(OutageCause::NoAnswer).contains("cannot be reached"));
     }
 }

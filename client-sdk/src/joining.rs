@@ -283,7 +283,3 @@ async fn enrol(
     let why = "the certificate was not issued for these keys by the inviting authority".to_owned();
     Err(CallError::BadAnswer { peer, why }.into())
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::JoinedDeployment as Joined;

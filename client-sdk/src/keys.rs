@@ -30,7 +30,6 @@ use crate::api::{
 use crate::caller::Subject;
 use crate::identity::{StoredIdentity, load_or_create_identity};
 use crate::invitations::ServiceKind;
-use crate::legacy::pin::BrokenPin;
 use crate::machine::log_line;
 use crate::party::PartyError;
 use crate::positions::{PositionExchange, close_store};
@@ -72,7 +71,7 @@ pub(crate) fn pending(name: &Name) -> String {
 async fn pin(store: &Store, key: &str, value: Vec<u8>) -> Result<(), PartyError> {
     match store.get_record(PIN, key).await? {
         Some(known) if known == value => Ok(()),
-        Some(_) => Err(PartyError::ChangedPin(BrokenPin::Service(key).pack())),
+        Some(_) => Err(PartyError::ChangedPin(key.to_owned())),
         None => {
             store.commit(Batch::new().insert_new_record(PIN, key, value)).await?;
             Ok(())
@@ -83,12 +82,10 @@ async fn pin(store: &Store, key: &str, value: Vec<u8>) -> Result<(), PartyError>
 /// Binds a store to one party, whose keys and labels it holds.
 ///
 /// # Errors
-/// [`PartyError::ChangedPin`] when the store belongs to another party.
+/// [`PartyError::OtherPartysStore`] when the store belongs to another party.
 pub async fn pin_party(store: &Store, name: &Name) -> Result<(), PartyError> {
     match party_of(store).await? {
-        Some(other) if other != *name => {
-            Err(PartyError::ChangedPin(BrokenPin::Party(other.as_str()).pack()))
-        }
+        Some(other) if other != *name => Err(PartyError::OtherPartysStore(other)),
         _ => pin(store, PARTY, name.as_str().as_bytes().to_vec()).await,
     }
 }
@@ -145,7 +142,7 @@ pub(crate) async fn meet_and_ask(
             let old: AuthorityKey = decode(&known)?;
             let chain = successions(http, &authority).await?;
             if follow(&authority.tenant, &old, &chain, key).is_err() {
-                return Err(PartyError::ChangedPin(BrokenPin::Service(&place).pack()));
+                return Err(PartyError::ChangedPin(place));
             }
             store.commit(succeed(store, &authority, &old).await?).await?;
         }

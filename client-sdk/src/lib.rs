@@ -7,7 +7,6 @@
 
 pub mod api;
 mod decision;
-pub mod engine;
 mod forest_notice;
 #[doc(hidden)]
 pub mod internal;
@@ -16,7 +15,6 @@ pub mod keys;
 mod known_jobs;
 #[doc(hidden)]
 pub mod launcher;
-mod legacy;
 pub mod party;
 #[doc(hidden)]
 pub mod plots;
@@ -47,7 +45,3 @@ pub mod payments {
 pub use api::JobSpec;
 pub use party::{Party, PartyConfig, PartyError, PartyEvent};
 pub use trainer::{CsvTrainer, LocalTraining};
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{accountant as ledger, blob as bulk, invitations as lines};

@@ -117,12 +117,6 @@ pub trait LocalTraining: Send {
     fn doubts(&mut self, _job: &Manifest, _state: &ModelState) -> anyhow::Result<Vec<String>> {
         Ok(Vec::new())
     }
-
-    /// Has no effect.
-    #[deprecated(note = "noise comes from the party: PartyConfig::noise_seed")]
-    fn noise_seed(&self, _round: u32) -> Option<[u8; 32]> {
-        None
-    }
 }
 
 /// Vectors for a job of plain sums, from a closure that is given the round.
@@ -217,13 +211,6 @@ impl CsvTrainer {
             only: None,
             numbers: None,
         }
-    }
-
-    /// Has no effect.
-    #[deprecated(note = "noise comes from the party: PartyConfig::noise_seed")]
-    #[must_use]
-    pub fn with_replayable_noise(self, _seed: &[u8]) -> Self {
-        self
     }
 
     /// With what is known about the file, and what it calls otherwise than the job.
@@ -744,10 +731,6 @@ impl LocalTraining for CsvTrainer {
 
 #[cfg(test)]
 mod rows_tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::VectorTrainer as Vectors;
 
 #[cfg(test)]
 mod tests {

@@ -141,10 +141,6 @@ pub const fn steps(x: i64) -> u64 {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::BabySteps as Table;
-
 #[cfg(test)]
 mod tests {
     use super::*;

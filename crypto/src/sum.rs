@@ -14,7 +14,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::keys::SharedKey;
-use crate::secret::Secret;
 
 /// The 32-byte name of one opening: every ciphertext and functional key is bound to one label.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -194,20 +193,7 @@ pub struct KeyedNonce<'a> {
     pub nonce: Nonce,
 }
 
-/// A message of an earlier step, as no scheme takes it.
-#[deprecated(note = "messages of earlier steps come through Contributor::absorb")]
-#[derive(Clone, Copy, Debug)]
-pub struct StepMessage<'a> {
-    /// Position of its sender in the roster.
-    pub from: u32,
-    /// Index of the step it was written in.
-    pub step: usize,
-    /// Its bytes.
-    pub bytes: &'a [u8],
-}
-
 /// All that one contributor brings to one step.
-#[allow(deprecated, reason = "a field is kept for programs that name it")]
 #[derive(Clone, Copy, Default)]
 pub struct StepInput<'a> {
     /// Party: one entry per authority, in manifest order. Authority: one per member of the frozen
@@ -215,9 +201,6 @@ pub struct StepInput<'a> {
     pub keys: &'a [KeyedNonce<'a>],
     /// The contributor's own secret state left by its earlier step; empty in the first.
     pub state: &'a [u8],
-    /// Read by no scheme.
-    #[deprecated(note = "messages of earlier steps come through Contributor::absorb")]
-    pub inbox: &'a [StepMessage<'a>],
 }
 
 /// One contributor at work in one step.
@@ -242,12 +225,6 @@ pub trait Contributor {
     /// [`SchemeError::Length`] when a buffer does not fit `range`.
     fn write(&mut self, range: Range<u64>, plain: &[u8], out: &mut [u8])
     -> Result<(), SchemeError>;
-
-    /// Empty: what a contributor keeps, its caller has in [`StepInput::state`].
-    #[deprecated(note = "no scheme leaves a state")]
-    fn into_state(self: Box<Self>) -> Secret<Vec<u8>> {
-        Secret::new(Vec::new())
-    }
 }
 
 /// The aggregator opening a sum, range by range.
@@ -375,7 +352,3 @@ pub enum SchemeError {
         got: usize,
     },
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::ContributorRole as Role;

@@ -127,7 +127,3 @@ fn print(value: &impl serde::Serialize) -> anyhow::Result<()> {
     serde_json::to_writer(&mut out, value)?;
     Ok(writeln!(out)?)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{PhaseTimes as Times, SumCase as Case, SumFigures as Figures, SumTraffic as Bytes};

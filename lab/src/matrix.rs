@@ -488,7 +488,3 @@ fn processor() -> String {
     let name = info.lines().find_map(|line| line.strip_prefix("model name"));
     name.map_or("unknown", |name| name.trim_start_matches([' ', '\t', ':'])).to_owned()
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{MatrixRow as Row, MeasuredScheme as Subject, SchemeInfoRow as About};

@@ -105,10 +105,6 @@ fn whole(value: i64) -> u64 {
     real(nearest) ^ missing.cast_unsigned()
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::VectorDigest as Numbers;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -522,10 +522,6 @@ impl<'a> From<&'a [f64]> for VectorValues<'a> {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::VectorValues as Values;
-
 #[cfg(test)]
 mod tests {
     use quorate_crypto::keys::VerifyKey;

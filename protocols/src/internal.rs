@@ -9,7 +9,6 @@ pub use crate::checks::internal::disable_check;
 pub use crate::legacy::budget_limit::BudgetLimit;
 pub use crate::legacy::kept_forest::{ForestId, PaymentsKind};
 pub use crate::legacy::note::NoteFields;
-pub use crate::legacy::phase::JobPhase;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
 pub use crate::pv4fad::bank::counts::count_in_clear;
 pub use crate::pv4fad::charges::{ChargeRequest, VersionCharged};

@@ -37,7 +37,3 @@ pub use horizontal::sealed;
 pub use horizontal::{
     hybrid_alpha, proved_bound, round, secagg_plus as masking, truex as threshold,
 };
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{rejection as refusal, security_properties as card};

@@ -149,7 +149,3 @@ pub(crate) fn settled<S, M, W>(
         }
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::AuditEvent as Fact;

@@ -5,7 +5,3 @@ pub use crate::workload::{
     MomentTable, Newton, Progress, SCORE_BITS, Steps, TABLE_BITS, Tree, TreeNode, factor,
     mean_loss, model_after, model_after_all, reaches, rotation_seed, solve, tree_columns,
 };
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::TreeNode as Node;

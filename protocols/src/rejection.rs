@@ -339,7 +339,3 @@ impl Rejection {
         self
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::Rejection as Refusal;

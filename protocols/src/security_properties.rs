@@ -27,7 +27,3 @@ pub struct SecurityProperties {
     /// What all of it rests on.
     pub assumptions: &'static [&'static str],
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::SecurityProperties as Card;

@@ -49,7 +49,3 @@ impl BlobSource for JobBlobs {
             .ok()?
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::JobBlobs as Kept;

@@ -13,7 +13,6 @@ pub mod identity;
 pub mod internal;
 pub mod kept;
 mod leaf;
-mod legacy;
 pub mod machine;
 pub mod pace;
 pub mod ports;
@@ -22,7 +21,3 @@ pub mod services;
 pub mod store;
 
 pub use services::{address, backoff, caller, connections, invitations, service, transport};
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{accountant as ledger, blob as bulk, invitations as lines};

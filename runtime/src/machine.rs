@@ -1,18 +1,14 @@
-//! The parts from which [`Host`] writes a step: the context of a transition, audit events, and the stored version.
-
-use std::sync::Arc;
+//! The parts from which [`Host`](crate::host::Host) writes a step: the context of a transition, audit events, and the stored version.
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, hash_long};
-use quorate_protocols::machine::{self, Bug, Context, Output};
+use quorate_protocols::machine::{self, Context, Output};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::stored::Stored;
 use serde_json::json;
 
 use crate::accountant::{Accountant, BudgetError};
 use crate::clock::{now_ms, os_rng};
-use crate::host::Host;
-pub use crate::host::Host as StoredMachine;
 use crate::store::{AuditRecord, Batch, Store, StoreError};
 
 /// Runs a transition with what a machine may use: the time, the system's randomness, and `identity`.
@@ -162,60 +158,3 @@ impl StoredVersion {
         Some((next, rows.put_machine(kind, job, self.version, state)))
     }
 }
-
-/// The methods of released versions, by which the caller decided when a step is written. Use [`Host::apply`] instead.
-#[doc(hidden)]
-impl<M: Stored> Host<M> {
-    pub fn hold<S, W>(&mut self, recorder: Recorder<'_>, next: M, outputs: &[Output<S, W>]) {
-        self.writer.hold(recorder, outputs);
-        self.machine = next;
-    }
-
-    pub fn held_lines(&mut self) -> Batch {
-        self.writer.take_held()
-    }
-
-    pub async fn commit<S: Sync, W: Sync>(
-        &mut self,
-        recorder: Recorder<'_>,
-        mut next: M,
-        outputs: &[Output<S, W>],
-        rows: Batch,
-    ) -> Result<(), BudgetError> {
-        self.writer.commit(recorder, &mut next, outputs, rows).await?;
-        self.machine = next;
-        Ok(())
-    }
-
-    pub fn commit_soon<S, W>(
-        &mut self,
-        recorder: Recorder<'_>,
-        mut next: M,
-        outputs: &[Output<S, W>],
-        rows: Batch,
-    ) -> Result<(), StoreError> {
-        self.writer.queue(recorder, &mut next, outputs, rows)?;
-        self.machine = next;
-        Ok(())
-    }
-
-    pub async fn stored(&mut self) -> Result<(), StoreError> {
-        self.writer.wait_for_queued().await
-    }
-}
-
-#[doc(hidden)]
-impl<M: Clone + Send + 'static> Host<M> {
-    pub async fn handled<S: Send + 'static, W: Send + 'static>(
-        &self,
-        identity: &Arc<Identity>,
-        event: impl FnOnce(M, &mut Context<'_>) -> Result<(M, Vec<Output<S, W>>), Bug> + Send + 'static,
-    ) -> Result<Result<(M, Vec<Output<S, W>>), Bug>, tokio::task::JoinError> {
-        let (machine, identity) = (self.machine.clone(), Arc::clone(identity));
-        crate::ports::compute(move || in_context(&identity, |cx| event(machine, cx))).await
-    }
-}
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::StoredVersion as Kept;

@@ -1,7 +1,8 @@
-//! The released names of the program `quorate`. The code is in the crates beside this one, and in `cli`.
+//! The crates of the program `quorate`, with its features, for its tests, the benches and the Python package.
 
-mod released;
+#![doc(hidden)]
 
-pub use quorate_demo as demo;
-pub use quorate_demo::{bench, report};
-pub use released::*;
+pub use {
+    quorate_aggregator as aggregator, quorate_authority as authority, quorate_commands as commands,
+    quorate_demo as demo, quorate_service as service,
+};

@@ -312,7 +312,3 @@ fn tag(key: &Secret<[u8; 32]>, account: &str) -> [u8; 16] {
 fn tag_key_name(key: &Secret<[u8; 32]>) -> [u8; 32] {
     Sha256::new_with_prefix("quorate/tfhe-tags/1").chain_update(key.expose()).finalize().into()
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{TfheBank as Bank, TfhePublicKey as PublicKey};

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Instant, SystemTime};
 
 use anyhow::{Context as _, ensure};
-use quorate_client::engine::os_rng;
+use quorate_client::clock::os_rng;
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::generate::{Payments, PaymentsSpec};
 use quorate_client::payments::record::Payment;

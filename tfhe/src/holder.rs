@@ -370,7 +370,3 @@ fn wipe(client: ClientKey) -> io::Result<()> {
 fn checksum(content: &[u8]) -> [u8; 16] {
     half(Sha256::new_with_prefix("quorate/tfhe-secret/1").chain_update(content))
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{OpenedQuery as Opening, OpeningLimits as Limits};

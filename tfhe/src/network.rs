@@ -335,7 +335,3 @@ impl PendingQuery {
         Ok(answers)
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{EncryptedRow as Row, PendingQuery as Pending, TfheQuery as Query};

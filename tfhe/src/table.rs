@@ -115,7 +115,3 @@ impl AnswerTable {
         self.of.iter().any(|answer| *answer != self.answer(0))
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::AnswerTable as Table;

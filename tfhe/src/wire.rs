@@ -336,7 +336,3 @@ pub(crate) const fn flag_answer_bytes(rows: usize) -> usize {
 
 /// Bytes of one row for the key holder.
 pub(crate) const OPEN_ROW_BYTES: usize = 4 * (DIMENSION + 1);
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::MessageKind as Kind;

@@ -501,7 +501,3 @@ impl Attacked<'_> {
         Ok((rows, scaled(passing)))
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{AttackOptions as Options, DemoAttack as Attack};

@@ -396,12 +396,6 @@ fn known_target(name: &str) -> Option<&'static str> {
     })
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    DemoBank as Bank, InputTable as Input, LearningSource as Source, PreparedData as Prepared,
-};
-
 #[cfg(test)]
 mod tests {
     use quorate_client::learn::sweep::shared_evenly;

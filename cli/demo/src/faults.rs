@@ -2,7 +2,7 @@
 //! that are killed and started again.
 
 use quorate_client::api::JobStatus;
-use quorate_protocols::internal::JobPhase;
+use quorate_protocols::job::JobPhase;
 
 use crate::fleet::Fleet;
 
@@ -154,9 +154,7 @@ impl ScheduledFault {
     fn due(&self, unit: ProgressUnit, at: u32, status: &JobStatus) -> bool {
         let moment = match self.what {
             What::Join(_) | What::Return(_) | What::Restart(_) | What::Authority => true,
-            What::Drop(_) => {
-                unit == ProgressUnit::Phase || JobPhase::of(&status.phase) == JobPhase::Collecting
-            }
+            What::Drop(_) => unit == ProgressUnit::Phase || status.phase == JobPhase::Collecting,
             What::Aggregator => !status.submitted.is_empty(),
         };
         at >= self.round && moment
@@ -183,10 +181,6 @@ impl ScheduledFault {
         Ok(format!("{} {did}", service.name()))
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::FaultSchedule as Faults;
 
 #[cfg(test)]
 mod tests {

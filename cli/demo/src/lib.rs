@@ -19,8 +19,4 @@ mod watch;
 pub use quorate_client::table::args as table_args;
 pub use rounds::{DemoModel, RoundsOptions, TOLERANCE, plain, run};
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{DemoModel as Model, RoundsOptions as Options};
-
 pub use quorate_client::launcher::{fleet, job, supervisor};

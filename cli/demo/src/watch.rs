@@ -116,14 +116,14 @@ pub(crate) async fn follow<W: WatchedJob>(
                 if bar.is_hidden() && said.elapsed() > QUIET {
                     println!(
                         "       {}, {} s so far",
-                        status.phase_text(),
+                        status.phase.to_string(),
                         begun.elapsed().as_secs()
                     );
                     said = Instant::now();
                 }
                 bar.set_length(watched.length());
                 bar.set_position(u64::from(status.opened));
-                bar.set_message(status.phase_text());
+                bar.set_message(status.phase.to_string());
                 match &status.outcome {
                     None => {
                         for sentence in faults.step(&status, fleet).await? {
@@ -148,7 +148,7 @@ pub(crate) async fn follow<W: WatchedJob>(
         }
         if moved.elapsed() > stall {
             let phase = last.map_or_else(String::new, |s| {
-                format!("in {} of round {}", s.phase_text(), s.round)
+                format!("in {} of round {}", s.phase.to_string(), s.round)
             });
             bail!("the job has stalled {phase}; see each process's log.txt");
         }

@@ -263,7 +263,7 @@ fn time(ms: Option<u64>) -> String {
 /// The phase of a job, or how it ended.
 fn state(job: &JobStatus) -> String {
     match &job.outcome {
-        None => return job.phase_text(),
+        None => return job.phase.to_string(),
         Some(JobOutcome::Done) => "done",
         Some(JobOutcome::Cancelled) => "cancelled",
         Some(JobOutcome::Failed { .. }) => "failed",
@@ -375,7 +375,7 @@ fn print(
     let phase = if standstill == Some(Standstill::Suspended) {
         "suspended".to_owned()
     } else {
-        job.phase_text()
+        job.phase.to_string()
     };
     say!("phase      {}, round {} attempt {}", phase, job.round, job.attempt);
     say!("opened     {}", opened_text(job));

@@ -309,7 +309,3 @@ impl Followed {
 pub fn is_passing(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.downcast_ref().is_some_and(CallError::is_transient))
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{AggregatorClient as Aggregator, WatchedRound as OpenedRound};

@@ -277,10 +277,6 @@ async fn stop_signal() -> anyhow::Result<()> {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::ServiceProcess as Service;
-
 #[cfg(test)]
 mod tests {
     use super::*;

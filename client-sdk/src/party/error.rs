@@ -7,7 +7,6 @@ use quorate_protocols::wire::Name;
 use crate::accountant::BudgetError;
 use crate::api::JobOutcome;
 use crate::blob::BlobError;
-use crate::legacy::pin::BrokenPin;
 use crate::store::StoreError;
 use crate::transport::CallError;
 use crate::vectors::EngineError;
@@ -19,9 +18,18 @@ pub enum PartyError {
     /// A setting is missing or contradicts what is stored.
     #[error("{0}")]
     Config(String),
-    /// A service shows other keys than those pinned in the store, or the store is another party's.
-    #[error("{}", changed_pin(.0))]
+    /// A service shows other keys than those pinned in the store.
+    #[error(
+        "{0}: its keys are not those that this store has pinned; ask its operator whether the service was \
+         restored or replaced. If so, keep this store, and pass a new invitation (`quorate invite`) to \
+         `quorate join`"
+    )]
     ChangedPin(String),
+    /// The store belongs to the party with this name.
+    #[error(
+        "this store belongs to party {0}; pass that name with --name, or choose another --store"
+    )]
+    OtherPartysStore(Name),
     /// An authority knows this party's name by other keys than those in the store.
     #[error(
         "the name {name} is taken: authority {authority} knows it by other keys than those in this \
@@ -124,19 +132,6 @@ pub enum PartyError {
     /// Our own mistake.
     #[error(transparent)]
     Bug(#[from] Bug),
-}
-
-fn changed_pin(pin: &str) -> String {
-    match BrokenPin::unpack(pin) {
-        BrokenPin::Party(other) => format!(
-            "this store belongs to party {other}; pass that name with --name, or choose another --store"
-        ),
-        BrokenPin::Service(pin) => format!(
-            "{pin}: its keys are not those that this store has pinned; ask its operator whether the service was \
-             restored or replaced. If so, keep this store, and pass a new invitation (`quorate invite`) to \
-             `quorate join`"
-        ),
-    }
 }
 
 impl From<BudgetError> for PartyError {

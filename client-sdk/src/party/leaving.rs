@@ -35,6 +35,7 @@ impl PartyError {
             Self::LeftOut { .. }
             | Self::Config(_)
             | Self::ChangedPin(_)
+            | Self::OtherPartysStore(_)
             | Self::NameTaken { .. }
             | Self::Call(_)
             | Self::VoidSum { .. }

@@ -422,7 +422,3 @@ impl Party {
         self.inner.store.clone().close().await;
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{PartyData as Data, ThrottledMessage as Told};

@@ -329,7 +329,3 @@ where
         half *= 2;
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::HadamardRotation as Rotation;

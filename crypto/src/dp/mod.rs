@@ -45,7 +45,3 @@ mod statistics;
     reason = "small numbers of tests, and the ring's own wrapping"
 )]
 mod tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::HadamardRotation as Rotation;

@@ -155,7 +155,3 @@ pub fn sub(ring: Ring, sum: &mut [u8], words: &[u8]) {
         }
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::KeystreamBlock as Scratch;

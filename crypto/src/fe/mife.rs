@@ -193,9 +193,3 @@ pub fn solve_vartime(point: RistrettoPoint, bound: i64) -> Option<i64> {
     let found = dlog::table().solve_vartime(&[point], bound).into_iter().flatten().next()?;
     (found.abs() <= bound).then_some(found)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    MifeCiphertext as Ciphertext, MifeFunctionKey as FunctionKey, MifeMaster as Master,
-};

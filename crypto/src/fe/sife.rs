@@ -151,13 +151,6 @@ pub fn decrypt_vartime(
     solve_vartime(masked - key.sk * ciphertext.t, bound)
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    SifeCiphertext as Ciphertext, SifeFunctionKey as FunctionKey, SifeMaster as Master,
-    SifePublicKey as PublicKey,
-};
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -177,14 +170,14 @@ mod tests {
         ) {
             let (x, u): (Vec<i64>, Vec<i64>) = pairs.into_iter().unzip();
             let mut rng = ChaCha20Rng::seed_from_u64(seed);
-            let master = Master::setup(&mut rng, x.len());
+            let master = SifeMaster::setup(&mut rng, x.len());
             let ciphertext = master.public_key().encrypt(&mut rng, &x).unwrap();
             let key = master.function_key(&u).unwrap();
             let plain: i64 = x.iter().zip(&u).map(|(x, u)| x * u).sum();
             prop_assert_eq!(decrypt_vartime(&key, &ciphertext, 1 << 20), Some(plain));
             prop_assert_eq!(decrypt_vartime(&key, &ciphertext, plain.abs() - 1), None);
             // Another master's key of the same u opens nothing, but for u = 0.
-            let other = Master::setup(&mut rng, x.len()).function_key(&u).unwrap();
+            let other = SifeMaster::setup(&mut rng, x.len()).function_key(&u).unwrap();
             let zero = u.iter().all(|u| *u == 0);
             prop_assert_eq!(decrypt_vartime(&other, &ciphertext, 1 << 20).is_none(), !zero);
         }

@@ -151,7 +151,7 @@ pub struct EvaluationKey {
     public: OprfPublicKey,
 }
 
-crate::assert_secret!(EvaluationKey, Blinder, Outputs);
+crate::assert_secret!(EvaluationKey, Blinder, OprfOutputs);
 
 impl EvaluationKey {
     /// The key of `seed` and `info` (RFC 9497, `DeriveKeyPair`): the same one after a restart.
@@ -385,7 +385,3 @@ fn finalise_with<I: AsRef<[u8]>>(
     }
     Ok(OprfOutputs(outputs))
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{OprfOutputs as Outputs, OprfPublicKey as PublicKey};

@@ -254,7 +254,7 @@ proptest! {
         public: [u8; 32],
     ) {
         let _ = key(1).evaluate(&batch);
-        prop_assert!(Evaluated::check(&PublicKey(public), &batch, &answer).is_err());
+        prop_assert!(Evaluated::check(&OprfPublicKey(public), &batch, &answer).is_err());
         let sent = blinder(1).blind(&[b"a"]).unwrap();
         prop_assert!(Evaluated::check(&key(1).public(), &sent, &answer).is_err());
     }

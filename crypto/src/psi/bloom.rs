@@ -497,7 +497,3 @@ pub fn link<R: CryptoRng>(
     linkage.handles = order.into_iter().map(|(handle, _)| handle).collect();
     Ok(linkage)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::DiceCoefficient as Dice;

@@ -341,7 +341,3 @@ fn keyed(key: &Secret<[u8; 32]>) -> Hmac<Sha256> {
     <Hmac<Sha256> as KeyInit>::new_from_slice(key.expose())
         .unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"))
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{GroupKeyPart as Contribution, IdentifierHash as Identifier};

@@ -842,7 +842,3 @@ pub fn check_hostile_state(scheme: &dyn SumScheme, public: &[u8], shape: SumShap
         let _ = opener.finish(&mut vec![0; length_of(&shape)]);
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::CheckedSum as Summed;

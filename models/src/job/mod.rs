@@ -36,7 +36,3 @@ pub use renamed_keys::RENAMED_KEYS;
 pub use spec::JobSpec;
 pub use status::{EarlierModel, JobCompanions, JobOutcome, JobStatus, LeftParty, ThresholdStatus};
 pub use tables::{CreateQuery, JobsQuery, PrivacyTable, ThresholdTable};
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::JobFileKey as JobKey;

@@ -2,6 +2,7 @@
 
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::schemes;
+use quorate_protocols::job::JobPhase;
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::RoundStatus;
@@ -113,8 +114,9 @@ pub struct JobStatus {
     pub workload: WorkloadKind,
     /// Name of the scheme.
     pub scheme: String,
-    /// Name of the phase.
-    pub phase: String,
+    /// Name of the phase, such as `Gathering`.
+    #[schema(value_type = String)]
+    pub phase: JobPhase,
     /// Round that is open or next.
     pub round: u32,
     /// Attempt of it.
@@ -171,14 +173,6 @@ pub struct EarlierModel {
 }
 
 impl JobStatus {
-    /// The phase as people read it. Protocols write [`JobStatus::phase`] in two ways, which programs rely on.
-    #[must_use]
-    pub fn phase_text(&self) -> String {
-        self.phase.to_lowercase()
-    }
-}
-
-impl JobStatus {
     /// From an aggregator's own view of its job.
     #[must_use]
     pub fn new(job: Hash, manifest: &Manifest, status: &RoundStatus) -> Self {
@@ -188,7 +182,7 @@ impl JobStatus {
             title: manifest.title.clone(),
             workload: (&manifest.workload).into(),
             scheme: scheme.to_owned(),
-            phase: status.phase.clone(),
+            phase: status.phase,
             round: status.round,
             attempt: status.attempt,
             opened: status.opened,

@@ -26,7 +26,7 @@ impl JobStatus {
             title: manifest.title.clone(),
             workload: (&manifest.workload).into(),
             scheme: scheme.to_owned(),
-            phase: status.phase.to_owned(),
+            phase: status.phase,
             round: status.epoch,
             attempt: status.attempt,
             opened,

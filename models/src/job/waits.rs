@@ -1,6 +1,6 @@
 //! What a job waits for.
 
-use quorate_protocols::internal::JobPhase;
+use quorate_protocols::job::JobPhase;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::aggregator::RoundStatus;
 use quorate_protocols::text::listed;
@@ -27,7 +27,7 @@ pub(super) fn missing(manifest: &Manifest, status: &RoundStatus) -> Vec<Name> {
     let without = |all: &[Name], some: &[Name]| -> Vec<Name> {
         all.iter().filter(|name| !some.contains(name)).cloned().collect()
     };
-    match (JobPhase::of(&status.phase), &manifest.workload) {
+    match (status.phase, &manifest.workload) {
         (JobPhase::Gathering, Workload::Payments(spec)) => {
             let mut named = vec![spec.network.clone()];
             named.extend(spec.banks.iter().cloned());
@@ -50,13 +50,13 @@ impl JobStatus {
     /// Whether the job waits for parties before it opens a round.
     #[must_use]
     pub fn gathers(&self) -> bool {
-        self.outcome.is_none() && JobPhase::of(&self.phase) == JobPhase::Gathering
+        self.outcome.is_none() && self.phase == JobPhase::Gathering
     }
 
     /// Whether the authorities have not approved the job yet.
     #[must_use]
     pub fn registers(&self) -> bool {
-        self.outcome.is_none() && JobPhase::of(&self.phase) == JobPhase::Registering
+        self.outcome.is_none() && self.phase == JobPhase::Registering
     }
 
     /// What the job waits for, in words; `None` while it works and once it has ended.

@@ -264,10 +264,6 @@ impl ModelQuality {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{JointAndOwn as Comparison, ModelQuality as Standing};
-
 #[cfg(test)]
 mod tests {
     use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE};

@@ -432,7 +432,3 @@ impl Bayes {
         scores
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::RowValues as Values;

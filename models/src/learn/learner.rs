@@ -311,9 +311,3 @@ pub struct JobPreset {
     /// The training.
     pub workload: fn(Schema, &TrainingRequest) -> Workload,
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    HeldOutParts as Apart, JobPreset as Usual, RoundInput as Turn, TrainingRequest as Wish,
-};

@@ -78,10 +78,3 @@ pub mod data {
 pub mod export {
     pub use crate::export::*;
 }
-
-/// The name of [`cleartext`] in the released version.
-pub use plaintext_reference as twin;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::plaintext_reference as cleartext;

@@ -273,7 +273,3 @@ impl ModelDocument {
         Ok(all)
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::ModelOrigin as Origin;

@@ -332,7 +332,3 @@ pub fn spread(values: &[f64]) -> (f64, f64) {
     let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
     (mean, (squares / (count - 1.0).max(1.0)).sqrt())
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{NoiseRegime as Regime, SweepCell as Cell};

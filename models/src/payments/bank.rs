@@ -201,10 +201,6 @@ impl NameForms {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::AccountFinding as Finding;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -439,7 +439,3 @@ impl History {
         ]
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::FeatureMatrix as Columns;

@@ -175,7 +175,3 @@ pub fn result_hash(counts: &[i64], scores: &[(usize, f64)]) -> Hash {
         scores.iter().map(|(row, score)| (*row as u64, score.to_bits())).collect();
     hash_parts("quorate/pv-result/1", &[&encode(&counts), &encode(&scores)])
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::BankSide as Side;

@@ -803,7 +803,3 @@ impl fmt::Debug for Dataset {
         f.debug_struct("Dataset").field("rows", &self.rows).finish_non_exhaustive()
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::UnusableValues as Loss;

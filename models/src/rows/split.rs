@@ -95,7 +95,3 @@ pub fn share_out(
     }
     Ok(shares)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::PartySplit as Split;

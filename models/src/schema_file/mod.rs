@@ -11,7 +11,6 @@ pub(crate) mod document;
 pub(crate) mod inference;
 pub(crate) mod keys;
 pub(crate) mod reading;
-mod released;
 mod renames;
 mod scales;
 mod target;
@@ -38,7 +37,6 @@ use crate::table::{
 pub use agreement::{SchemaCheck, agree_on};
 pub use document::SchemaDocument;
 use keys::SchemaKeys;
-pub use released::{SchemaFile, agree};
 
 /// What a party tells of its columns; as a TOML file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -398,10 +396,6 @@ fn scaled(kind: &ColumnKind, unit: f64) -> ColumnKind {
     }
     kind
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::AgreedSchema as Agreed;
 
 #[cfg(test)]
 mod document_tests;

@@ -863,10 +863,3 @@ impl Dates<'_> {
         })
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    CellValue as Value, ColumnNumbers as Numbers, LevelIndex as Levels,
-    NumberFormatEvidence as Evidence, TableOrigin as Origin, VectorFile as Vectors,
-};

@@ -196,10 +196,6 @@ impl IdentifierRule {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::CaseRule as Case;
-
 #[cfg(test)]
 mod tests {
     use super::*;

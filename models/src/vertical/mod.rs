@@ -12,10 +12,3 @@ pub(crate) mod plan;
 pub mod replay;
 pub mod rows;
 pub mod trees;
-
-/// The name of [`cleartext`] in the released version.
-pub use plaintext_reference as twin;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::plaintext_reference as cleartext;

@@ -149,7 +149,3 @@ fn products(features: &PartyFeatures, rows: &[u32], residuals: &[i64], outputs: 
         .map(|sum| i64::try_from(sum).expect("a product within its job's bounds"))
         .collect()
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::JoinedRows as Joined;

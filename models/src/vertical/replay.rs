@@ -172,10 +172,6 @@ pub fn repeat(
     })
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{VerticalReplay as Replay, VerticalReplayResult as Repeated};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -111,7 +111,3 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     /// Whether the submission of `party` under `label` is frozen, and others may read it.
     fn is_shown(&self, label: &Label, party: &Name) -> bool;
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::JobEvent as Event;

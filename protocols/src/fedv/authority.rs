@@ -522,7 +522,3 @@ fn scheme(error: SchemeError) -> Rejection {
 const fn reply(message: Message) -> VerticalAuthorityOutput {
     Output::Send { to: Peer::Aggregator, message }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{VerticalAuthorityJob as AuthorityJob, VerticalAuthorityOutput as AuthorityOutput};

@@ -109,7 +109,3 @@ impl Executor<'_> {
         Ok((gradients, weights))
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::BatchOpening as Opening;

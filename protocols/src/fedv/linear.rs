@@ -586,7 +586,3 @@ fn below(rng: &mut ChaCha20Rng, bound: u64) -> usize {
         }
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{PartyFeatures as Features, PartyWeights as Weights};

@@ -388,7 +388,3 @@ pub fn root_of<T: crate::wire::Body>(records: &[Signed<T>]) -> Hash {
     let hashes: Vec<Hash> = records.iter().map(Signed::hash).collect();
     quorate_crypto::merkle::root(&hashes)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{BatchScored as Scored, VerticalPartyView as PartyView};

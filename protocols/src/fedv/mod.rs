@@ -767,7 +767,3 @@ pub(crate) fn word_bytes(words: &[u64]) -> Zeroizing<Vec<u8>> {
     words.iter().for_each(|word| bytes.extend_from_slice(&word.to_le_bytes()));
     bytes
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::ScoreExposure as Shown;

@@ -709,10 +709,3 @@ pub(super) fn entry<'a>(
         .find(|entry| entry.party == *party)
         .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a party of this epoch"))
 }
-
-/// The name of [`Participant`] in the released version.
-pub type Own<'a> = Participant<'a>;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::PartyBatch as Batch;

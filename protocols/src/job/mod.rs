@@ -6,6 +6,7 @@ mod check;
 mod epsilon;
 mod manifest;
 mod outcome;
+mod phase;
 mod roster;
 mod sums;
 mod trimming;
@@ -17,8 +18,5 @@ pub use manifest::{
     Manifest, Privacy, ThresholdSpec,
 };
 pub use outcome::Outcome;
+pub use phase::JobPhase;
 pub use roster::{RosterEntry, roster_root};
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::AcceptanceMinimums as Minima;

@@ -8,7 +8,6 @@ pub(crate) mod budget_limit;
 pub(crate) mod kept_forest;
 mod linear_scoring;
 pub(crate) mod note;
-pub(crate) mod phase;
 mod sealed_unit;
 pub(crate) mod table_version;
 mod trees_encoding;

@@ -113,7 +113,3 @@ impl NoiseSpec {
 fn rho_of(units: u128) -> f64 {
     units as f64 / 2f64.powi(40)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{BudgetAccount as Account, PrivacyBudget as Ledger};

@@ -125,7 +125,3 @@ impl PaymentsAggregatorJob {
         self.logged.get(&version).map(|logged| logged.hash)
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::PaymentsAggregatorJob as AggregatorJob;

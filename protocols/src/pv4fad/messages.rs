@@ -654,11 +654,3 @@ impl RelayedMessage {
         }
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    AssignmentLogged as Logged, CellSumEvidence as Evidence, CellSums as Summed,
-    JoinComplete as Joined, MessageRejected as Refused, OpeningRelease as Release,
-    PickedRows as Picked, RelayedMessage as Message, SealedPartial as Partial,
-};

@@ -92,7 +92,7 @@ use crate::test_switches::are_weak_parameters_allowed;
 use crate::wire::{Body, Name, Signed, Verified, encode};
 use crate::workload::Workload;
 pub use crate::workload::{
-    MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, PvSpec, QueryLimits,
+    MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits,
 };
 pub use relay::{Envelope, MAX_LETTER_BYTES};
 
@@ -921,12 +921,3 @@ fn reply_ciphers(reply: &[u8], count: usize) -> &[u8] {
 fn seed(identity: &Identity, domain: &str, parts: &[&[u8]]) -> Secret<[u8; 32]> {
     identity.derive_seed(domain, &hash_parts(domain, parts).0)
 }
-
-/// The name of [`PaymentsParams`] in the released version.
-pub type Figures = PaymentsParams;
-/// The name of [`JobTools`] in the released version.
-pub type World<'a> = JobTools<'a>;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{BlobSource as Blobs, PaymentsJob as Job, PaymentsTerms as Terms, relay as letters};

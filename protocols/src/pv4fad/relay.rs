@@ -176,7 +176,3 @@ pub enum PaymentsMessage {
     /// Network to aggregator, and on to the authority.
     Close(Signed<Close>),
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::RelayDelivery as Mail;

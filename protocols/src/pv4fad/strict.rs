@@ -283,7 +283,3 @@ pub(super) fn table_of(
 ) -> Vec<u8> {
     key.refreshed(&job.table_binding(fields).0, pairs, &Secret::new(*seed)).to_bytes()
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::FrozenCells as Frozen;

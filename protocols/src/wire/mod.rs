@@ -120,7 +120,7 @@ macro_rules! postcard_body {
                 $crate::wire::encode(self)
             }
 
-            fn from_bytes(bytes: &[u8]) -> Result<Self, $crate::refusal::Refusal> {
+            fn from_bytes(bytes: &[u8]) -> Result<Self, $crate::rejection::Rejection> {
                 $crate::wire::decode(bytes)
             }
         }

@@ -235,10 +235,6 @@ pub struct Receipt {
 }
 postcard_body!(Receipt, "quorate/receipt/1");
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::BlobRef as BulkRef;
-
 #[cfg(test)]
 mod tests {
     use super::*;

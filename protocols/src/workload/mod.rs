@@ -67,7 +67,7 @@ pub use list::{NamedSchemas, WorkloadDefinition, WorkloadTable, add_schemas};
 pub use next::NextSpec;
 pub use packed::Packed;
 pub use payments::{
-    MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, PvSpec, QueryLimits,
+    MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits,
 };
 #[doc(hidden)]
 pub use roles::{BinnedSigns, SkewedBins};
@@ -711,7 +711,3 @@ impl Workload {
 
 #[cfg(test)]
 mod tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{ColumnPart as Part, JobTerms as Terms, TreeNode as Node};

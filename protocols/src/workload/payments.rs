@@ -118,9 +118,6 @@ pub struct PaymentsJobSpec {
     pub strict: bool,
 }
 
-/// The name of [`PaymentsJobSpec`] in released versions.
-pub type PvSpec = PaymentsJobSpec;
-
 const fn class_bits() -> u16 {
     2
 }

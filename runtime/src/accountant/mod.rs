@@ -420,10 +420,6 @@ fn charges(bytes: &[u8]) -> Result<JobCharges, StoreError> {
     decode_own(bytes).map_err(|_| StoreError::BadNumber)
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{Accountant as Ledgers, BudgetError as LedgerError, BudgetLock as Turn};
-
 #[cfg(test)]
 mod tests {
     use quorate_crypto::merkle::Hash;

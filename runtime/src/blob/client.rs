@@ -358,7 +358,7 @@ async fn send(
                     Err(failure) => (failure, asked),
                 }
             }
-            Err(error) => (explain_failure(error), Duration::ZERO),
+            Err(error) => (explain_failure(error).0, Duration::ZERO),
         };
         attempt += 1;
         if attempt >= how.attempts {

@@ -350,11 +350,3 @@ fn check_whole_len(info: BlobInfo, bytes: &[u8]) -> Result<(), BlobError> {
 
 #[cfg(test)]
 mod tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    Blob as Bulk, BlobError as BulkError, BlobInfo as BulkInfo, BlobReader as BulkReader,
-    BlobWriter as BulkWriter, MissingChunks as Missing, PartialUpload as Spool,
-    UploadStart as Opening,
-};

@@ -19,7 +19,6 @@ pub use crate::accountant::limit::{
 };
 pub use crate::accountant::terms::{ChargeTerms, RowBudget};
 pub use crate::forests::{FOREST_DATA, StoredForest};
-pub use crate::legacy::outage::OutageCause;
 pub use crate::position::{
     PendingExchange, PositionCounter, is_behind, peek_is_behind, skip_lost_positions,
 };
@@ -39,6 +38,7 @@ pub use crate::store::snapshot::StoreSnapshot;
 pub use crate::store::standby::{Standby, count_standbys};
 #[cfg(feature = "shared")]
 pub use crate::store::standby::{copy_authority, finish_authority_copy};
+pub use crate::transport::OutageCause;
 
 /// The sources of a store's key.
 pub mod key_source {

@@ -450,7 +450,3 @@ async fn deliver(request: reqwest::Request) -> Option<Response<Bytes>> {
     sleep(back).await;
     if draw == 1 { None } else { Some(answer) }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::WorldPlan as Plan;

@@ -354,7 +354,7 @@ fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
 }
 
 fn no_client(error: &reqwest::Error) -> CallError {
-    CallError::Unreachable { peer: "this system".to_owned(), why: error.to_string() }
+    CallError::no_answer("this system", error)
 }
 
 /// What to do when a service's certificate was not accepted.

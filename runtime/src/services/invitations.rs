@@ -321,10 +321,6 @@ pub fn lines_in(text: &str) -> Result<Vec<InvitationLine>, LineError> {
     found.into_iter().map(|(_, line)| line).collect()
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::InvitationLine as Line;
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -11,7 +11,3 @@ pub mod invitations;
 pub(crate) mod proxy;
 pub mod service;
 pub mod transport;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::invitations as lines;

@@ -2,8 +2,6 @@
 
 use hyper_util::client::proxy::matcher::Matcher;
 
-use crate::legacy::outage::FORWARD_PROXY;
-
 /// The forward proxy of this process.
 pub(super) struct ForwardProxy {
     pub(super) url: String,
@@ -29,7 +27,7 @@ impl ForwardProxy {
         } else {
             return None;
         };
-        Some(format!("{FORWARD_PROXY} {address} {what}"))
+        Some(format!("the forward proxy {address} {what}"))
     }
 }
 

@@ -41,10 +41,8 @@ impl Service {
     /// # Errors
     /// [`CallError::Unreachable`] when that is no address of a service.
     pub fn at(address: &str) -> Result<Self, CallError> {
-        let address = service_address(address).map_err(|error| CallError::Unreachable {
-            peer: address.to_owned(),
-            why: error.to_string(),
-        })?;
+        let address =
+            service_address(address).map_err(|error| CallError::no_answer(address, error))?;
         Ok(Self { http: Transport::new(Duration::ZERO)?, address })
     }
 
@@ -61,7 +59,7 @@ impl Service {
     pub fn bearing(self, token: &str) -> Result<Self, CallError> {
         if is_open(&self.address) {
             let why = "the token would be sent in the clear; use https:// in the address";
-            return Err(CallError::Unreachable { peer: self.address, why: why.to_owned() });
+            return Err(CallError::no_answer(&self.address, why));
         }
         self.connections().bear(&self.address, token);
         Ok(self)
@@ -74,11 +72,11 @@ impl Service {
     pub fn showing(self, line: &InvitationLine) -> Result<Self, CallError> {
         let known = line.service();
         if is_open(&self.address) && !is_open(&known.url) {
-            let (peer, url) = (self.address, &known.url);
+            let url = &known.url;
             let why = format!(
                 "the token would be sent in the clear; its service is at {url}, so leave the address out"
             );
-            return Err(CallError::Unreachable { peer, why });
+            return Err(CallError::no_answer(&self.address, why));
         }
         self.connections().follow(line)?;
         if self.address != known.url {

@@ -47,6 +47,7 @@ pub fn stay_here() {
 pub fn use_proxy(url: &str) -> Result<(), CallError> {
     let peer = || format!("the proxy {:?}", strip_credentials(url));
     Proxy::https(url).map_err(|error| CallError::Unreachable {
+        cause: OutageCause::ForwardProxy,
         peer: peer(),
         why: error.without_url().to_string(),
     })?;
@@ -80,18 +81,20 @@ fn find_proxy() -> Option<ForwardProxy> {
 }
 
 /// Returns why a request got no answer, with the remedy if one is known.
-pub(crate) fn explain_failure(error: reqwest::Error) -> String {
+pub(crate) fn explain_failure(error: reqwest::Error) -> (String, OutageCause) {
     let url = error.url().filter(|_| error.is_connect()).cloned();
     let error = error.without_url();
     let causes = sources(&error);
     let proxy =
         url.and_then(|url| find_proxy()?.explain(url.as_str(), &causes, error.is_timeout()));
-    match (proxy, advice(&error)) {
+    let cause = if proxy.is_some() { OutageCause::ForwardProxy } else { OutageCause::NoAnswer };
+    let why = match (proxy, advice(&error)) {
         (Some(proxy), Some(advice)) => format!("{proxy} ({causes}). Otherwise, {advice}"),
         (Some(proxy), None) => format!("{proxy} ({causes})"),
         (None, Some(advice)) => format!("{causes}; {advice}"),
         (None, None) => causes,
-    }
+    };
+    (why, cause)
 }
 
 /// The beginning of every HTTP client of a service or party: no redirect is followed, so that only addresses that an
@@ -149,6 +152,8 @@ pub enum CallError {
         peer: String,
         /// The last failure.
         why: String,
+        /// Its kind.
+        cause: OutageCause,
     },
     /// The peer answered with something that is not an answer.
     #[error("{peer} sent a malformed answer: {why}")]
@@ -160,7 +165,30 @@ pub enum CallError {
     },
 }
 
+/// Why a request has failed in a way that may pass.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum OutageCause {
+    /// The forward proxy opened no connection.
+    ForwardProxy,
+    /// The peer answered with this code, such as `OVERLOADED`.
+    Answered(String),
+    /// No answer came.
+    NoAnswer,
+}
+
 impl CallError {
+    /// Returns the error for a peer from which no answer came.
+    pub(crate) fn no_answer(peer: &str, why: impl ToString) -> Self {
+        let cause = OutageCause::NoAnswer;
+        Self::Unreachable { peer: peer.to_owned(), why: why.to_string(), cause }
+    }
+
+    /// Returns the error for a peer that asks to be called later.
+    fn answered_later(peer: String, problem: ProblemBody) -> Self {
+        let why = format!("{} {}", problem.code, problem.detail);
+        Self::Unreachable { peer, why, cause: OutageCause::Answered(problem.code) }
+    }
+
     /// An answer that does not read as what was asked for.
     #[must_use]
     pub fn bad_answer(peer: &str, why: &Rejection) -> Self {
@@ -183,7 +211,7 @@ impl CallError {
     fn from_answer(peer: String, status: u16, problem: ProblemBody) -> Self {
         // The operator can raise a proxy's limit while the job runs, so a party must not give up.
         if problem.code == PROXY_BODY_LIMIT {
-            return Self::Unreachable { peer, why: format!("{} {}", problem.code, problem.detail) };
+            return Self::answered_later(peer, problem);
         }
         Self::Refused { peer, status, problem }
     }
@@ -198,7 +226,7 @@ impl CallError {
             BlobError::Refused { status, body } => {
                 Ok(Self::from_answer(peer, status, problem(status, &body)))
             }
-            BlobError::Transport(why) => Ok(Self::Unreachable { peer, why }),
+            BlobError::Transport(why) => Ok(Self::no_answer(&peer, why)),
             other => Err(other),
         }
     }
@@ -447,9 +475,9 @@ impl Transport {
         ask: &Ask,
         max: usize,
     ) -> Result<StreamedAnswer, CallError> {
-        let unreachable = |error: reqwest::Error| CallError::Unreachable {
-            peer: peer.to_owned(),
-            why: explain_failure(error),
+        let unreachable = |error: reqwest::Error| {
+            let (why, cause) = explain_failure(error);
+            CallError::Unreachable { peer: peer.to_owned(), why, cause }
         };
         let service = service(&ask.url);
         let until = self.lock_resting().get(service).copied();
@@ -481,10 +509,8 @@ impl Transport {
         let message_len = BlobStream::read_message_len(&response);
         if let Some(len) = message_len.filter(|len| status.is_success() && *len <= max) {
             let mut stream = BlobStream::of_response(response);
-            let message = stream.read(len).await.map_err(|error| CallError::Unreachable {
-                peer: peer.to_owned(),
-                why: error.to_string(),
-            })?;
+            let message =
+                stream.read(len).await.map_err(|error| CallError::no_answer(peer, error))?;
             return Ok((message, Some(stream)));
         }
         let limit = if status.is_success() { max } else { MAX_PROBLEM_BYTES };
@@ -507,8 +533,7 @@ impl Transport {
         // An address at which no service has answered yet is probably wrong, so the caller must not wait.
         let is_outage = is_unrouted(status, &body) && self.lock_reached().contains(base);
         Err(if is_later(status) || is_outage {
-            let why = format!("{} {}", problem.code, problem.detail);
-            CallError::Unreachable { peer: peer.to_owned(), why }
+            CallError::answered_later(peer.to_owned(), problem)
         } else {
             CallError::from_answer(peer.to_owned(), status.as_u16(), problem)
         })
@@ -518,7 +543,7 @@ impl Transport {
     fn judge_foreign(&self, peer: &str, url: &str) -> CallError {
         let (peer, why) = (peer.to_owned(), FOREIGN_ANSWER.to_owned());
         if self.lock_reached().contains(find_base(url)) {
-            CallError::Unreachable { peer, why }
+            CallError::no_answer(&peer, why)
         } else {
             CallError::BadAnswer { peer, why }
         }
@@ -607,7 +632,7 @@ impl Transport {
                 let silent = since.elapsed() >= ask.wait + SILENCE;
                 let why = "it does not answer".to_owned();
                 let error = match error.filter(|_| since.elapsed() < FRESH) {
-                    None if silent => Some(CallError::Unreachable { peer: peer.to_owned(), why }),
+                    None if silent => Some(CallError::no_answer(peer, why)),
                     known => known,
                 };
                 if let (Some(tell), Some(error)) = (&self.listener, error) {

@@ -725,7 +725,3 @@ fn from_db(n: i64) -> Result<u64, StoreError> {
 
 #[cfg(test)]
 mod tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{AuditEntry as LoggedFact, AuditRecord as Fact};

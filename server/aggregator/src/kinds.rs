@@ -32,7 +32,7 @@ macro_rules! with_machine {
                 $body
             }
             $crate::kinds::MachineKind::Vertical => {
-                type $M = quorate_protocols::fedv::aggregator::AggregatorJob;
+                type $M = quorate_protocols::fedv::aggregator::VerticalAggregatorJob;
                 $body
             }
         }

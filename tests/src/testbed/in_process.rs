@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
-use quorate_server::access::{AccessSetup, Enrolment};
-use quorate_server::http::{Access, Limits};
+use quorate_server::service::access::{AccessSetup, Enrolment};
+use quorate_server::service::http::{Access, Limits};
 use quorate_server::{aggregator, authority};
 use tokio::net::TcpListener;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::engine::os_rng;
+use quorate_client::clock::os_rng;
 use quorate_client::internal::{
     Arrival, LabelJob, PaymentFile, PaymentScore, count_unscored, name_accounts,
 };

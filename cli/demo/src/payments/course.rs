@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use quorate_client::api::{JobOutcome, JobStatus};
 use quorate_client::clock::now_ms;
-use quorate_protocols::internal::JobPhase;
+use quorate_protocols::job::JobPhase;
 use serde::Deserialize;
 
 use crate::fleet::Fleet;
@@ -224,8 +224,7 @@ impl WatchedJob for PaymentsProgress {
             lines.push(line(phase, now.saturating_sub(since), self.bytes_since(since)));
         }
         // The aggregator carries letters throughout; how far the job is, the network says.
-        if JobPhase::of(&status.phase) == JobPhase::Carrying {
-            PHASES.get(self.phase()).copied().unwrap_or_default().clone_into(&mut status.phase);
+        if status.phase == JobPhase::Carrying {
             status.opened = u32::try_from(self.phase()).unwrap_or(u32::MAX);
             status.submitted = status.joined.clone();
             // Letters and scores are progress, too.

@@ -231,7 +231,3 @@ fn add_parties(fleet: &mut Fleet, members: &[DemoParty], job: Hex32) -> anyhow::
     }
     Ok(())
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::PaymentsOptions as Options;

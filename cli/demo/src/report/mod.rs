@@ -219,9 +219,3 @@ pub fn render_table(row: &RoundRow) -> String {
     }
     text
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    AttemptMillis as PhaseMillis, MeanAndDeviation as Spread, SchemeComparison as Comparison,
-};

@@ -299,7 +299,3 @@ fn job_spec(
         ..JobSpec::of_workload(&title, parties, workload)
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{DemoModel as Model, RoundsOptions as Options};

@@ -227,7 +227,3 @@ pub(crate) async fn repeat_from_folders(
     write_json(&out.join("plain.json"), &config)?;
     check_in_process(program, out).await
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::RoundMembers as Frozen;

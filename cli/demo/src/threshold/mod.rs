@@ -283,10 +283,6 @@ fn keep_built(
     Ok(schemes)
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{ThresholdDemoModel as Model, ThresholdOptions as Options};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -259,7 +259,7 @@ impl WatchedJob for VerticalProgress {
         let status = self.followed.status().await?;
         let mut lines = Vec::new();
         // Before the first batch every phase is news: rows are aligned.
-        let phase = if status.opened == 0 { status.phase.clone() } else { String::new() };
+        let phase = if status.opened == 0 { status.phase.to_string() } else { String::new() };
         let seen = Some((status.opened, phase));
         if self.seen != seen || matches!(status.outcome, Some(JobOutcome::Done)) {
             lines = self.read_on().await?;

@@ -273,7 +273,3 @@ fn add_parties(
     }
     Ok(())
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::VerticalOptions as Options;

@@ -137,7 +137,7 @@ impl Succession {
             return;
         }
         let fault = match &error {
-            PartyError::Call(CallError::Unreachable { peer, why })
+            PartyError::Call(CallError::Unreachable { peer, why, .. })
                 if self.creator.url("") == *peer =>
             {
                 format!("the aggregator cannot be reached: {why}")

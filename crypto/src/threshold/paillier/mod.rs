@@ -250,7 +250,3 @@ impl ThresholdScheme for Paillier {
         }
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::BarePaillier as Bare;

@@ -257,10 +257,6 @@ impl PrivateKey {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::SinglePublicKey as PublicKey;
-
 #[cfg(test)]
 mod tests {
     use chacha20::ChaCha20Rng;

@@ -319,7 +319,3 @@ fn losses(
 
 #[cfg(test)]
 mod tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{MembershipAttack as Attack, PrivacyAudit as Audit};

@@ -321,7 +321,3 @@ pub(super) fn find_training_share(model: &ModelFile) -> Option<(f64, f64)> {
 
 #[cfg(test)]
 mod tests;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::BinnedRows as Binned;

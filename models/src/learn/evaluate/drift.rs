@@ -754,10 +754,6 @@ fn chance(freedom: f64) -> f64 {
     freedom * (1.0 - spread + ACCIDENT * spread.sqrt()).powi(3)
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::DriftChange as Change;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -174,10 +174,6 @@ fn months(first: &str, last: &str) -> Result<Vec<String>, LearnError> {
     Ok((first..=last).map(|month| format!("{:04}-{:02}", month / 12, month % 12 + 1)).collect())
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::GroupingRule as Apart;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -240,7 +240,3 @@ pub fn names_of(column: &Column) -> Vec<String> {
     }
     names
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::DesignRow as Row;

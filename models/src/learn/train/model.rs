@@ -287,7 +287,3 @@ pub fn encode(code: &FixedPoint, value: f64) -> Option<i64> {
     #[expect(clippy::cast_possible_truncation, reason = "clipped, and a valid code is below 2^62")]
     value.is_finite().then(|| (value * unit(code)).clamp(-limit, limit).round_ties_even() as i64)
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{LossFunction as Loss, RowScratch as Scratch};

@@ -3,7 +3,3 @@
 pub mod boosted;
 pub mod plaintext;
 pub mod replay;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::plaintext as cleartext;

@@ -214,7 +214,3 @@ pub fn sigma(forest: &PaymentsForest, most_rows: NonZeroU32, epsilon: f64, delta
     let sensitivity = libm::sqrt(forest.sensitivity_squared(most_rows.get()) as f64);
     sigma_for_zcdp(epsilon, 1, delta) * sensitivity
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{BankSide as Side, PlainCounts as Trained};

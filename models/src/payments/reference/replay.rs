@@ -116,7 +116,3 @@ pub fn repeat(
     let scores = scores_of(what, &columns, &replay.scored, class);
     Ok(PaymentsReplayResult { counts: cells.counts().to_vec(), scores })
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{PaymentsReplay as Replay, PaymentsReplayResult as Repeated};

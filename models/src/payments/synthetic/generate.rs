@@ -294,7 +294,3 @@ pub fn write(spec: &PaymentsSpec, folder: &Path) -> Result<WrittenFiles, Payment
         anomaly_types,
     })
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{SyntheticPayments as Payments, WrittenFiles as Written};

@@ -208,7 +208,7 @@ enum VerticalPhase {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VerticalStatus {
     /// Name of the phase.
-    pub phase: String,
+    pub phase: crate::job::JobPhase,
     /// Epoch, from 0.
     pub epoch: u32,
     /// Batch of the epoch.
@@ -564,10 +564,3 @@ fn check_sealed(sealed: &[u8]) -> Result<(), Rejection> {
     }
     Ok(())
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    VerticalAggregatorEvent as Event, VerticalAggregatorJob as AggregatorJob,
-    VerticalAggregatorOutput as AggregatorOutput, VerticalStatus as Status,
-};

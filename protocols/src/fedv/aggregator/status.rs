@@ -12,6 +12,7 @@ use super::{
 };
 use crate::fedv::messages::{VerticalMessage, VerticalPartyView};
 use crate::fedv::{features_label, spec, trees, uploaders};
+use crate::job::JobPhase;
 use crate::job::RosterEntry;
 use crate::machine::{Output, Peer};
 use crate::wire::Name;
@@ -96,7 +97,7 @@ impl VerticalAggregatorJob {
             self.parties.iter().filter(|(_, j)| j.active).map(|(name, _)| name.clone()).collect()
         };
         let (phase, parties, missing): (_, Vec<Name>, Vec<Name>) = match &self.phase {
-            VerticalPhase::Registering => ("registering", Vec::new(), Vec::new()),
+            VerticalPhase::Registering => (JobPhase::Registering, Vec::new(), Vec::new()),
             VerticalPhase::Gathering(_) => {
                 let aligned = self.aligned.is_some();
                 let here = |name: &Name| {
@@ -104,27 +105,31 @@ impl VerticalAggregatorJob {
                         j.active && (!aligned || (j.ready.is_some() && self.has_features(name, j)))
                     })
                 };
-                ("gathering", active(), all.into_iter().filter(|name| !here(name)).collect())
+                (
+                    JobPhase::Gathering,
+                    active(),
+                    all.into_iter().filter(|name| !here(name)).collect(),
+                )
             }
             VerticalPhase::Mixing(epoch) => {
                 let roster = names(&epoch.open.roster);
                 let missing = roster.iter().filter(|name| !epoch.has(name)).cloned().collect();
-                ("mixing", roster, missing)
+                (JobPhase::Mixing, roster, missing)
             }
             VerticalPhase::Aligning(aligning) => {
-                ("aligning", names(&aligning.epoch.open.roster), self.list_owing(aligning))
+                (JobPhase::Aligning, names(&aligning.epoch.open.roster), self.list_owing(aligning))
             }
             VerticalPhase::Collecting(batch) => (
-                "collecting",
+                JobPhase::Collecting,
                 names(&batch.epoch.open.roster),
                 self.waited(batch).cloned().collect(),
             ),
             VerticalPhase::Bound(bound) => (
-                "opening",
+                JobPhase::Opening,
                 names(&bound.batch.epoch.open.roster),
                 self.receiver(&bound.batch).into_iter().cloned().collect(),
             ),
-            VerticalPhase::Finished(_) => ("finished", active(), Vec::new()),
+            VerticalPhase::Finished(_) => (JobPhase::Finished, active(), Vec::new()),
         };
         let fields = match &self.phase {
             VerticalPhase::Collecting(batch) => Some(batch.open.fields),
@@ -132,7 +137,7 @@ impl VerticalAggregatorJob {
             _ => None,
         };
         VerticalStatus {
-            phase: phase.to_owned(),
+            phase,
             epoch: self.epoch,
             batch: fields.map_or(0, |fields| fields.counter),
             attempt: fields.map_or(0, |fields| fields.attempt),

@@ -472,10 +472,3 @@ impl VerticalPartyJob {
 const fn send(message: VerticalMessage) -> VerticalPartyOutput {
     Output::Send { to: Peer::Aggregator, message: Message::Vertical(message) }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    VerticalPartyEvent as Event, VerticalPartyJob as PartyJob, VerticalPartyOutput as PartyOutput,
-    VerticalPartyWork as PartyWork,
-};

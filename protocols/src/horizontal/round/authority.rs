@@ -972,7 +972,3 @@ fn work(round: u32, promised: &VotedSet) -> AuthorityOutput {
     let (label, members) = (promised.label, promised.members.clone());
     Output::Work(AuthorityWork::Key(ComputeKey { round, label, members }))
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::AuthorityEvent as Event;

@@ -397,10 +397,3 @@ pub struct ShareRefused {
     pub refusal: Rejection,
 }
 postcard_body!(ShareRefused, "quorate/share-refused/1");
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    AbortCertificate as Tombstone, AbortRequest as TombstoneRequest, AlreadySummed as Summed,
-    BlobRef as BulkRef, PrepareRequest as PromiseRequest, PrepareVote as Promise,
-};

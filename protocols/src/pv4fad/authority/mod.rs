@@ -803,10 +803,3 @@ fn original_index(error: ChoiceError, places: &[usize], bits: usize) -> ChoiceEr
         other => other,
     }
 }
-
-/// The name of [`AuthorityTools`] in the released version.
-pub type AuthorityWorld<'a> = AuthorityTools<'a>;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{PaymentsAuthorityJob as AuthorityJob, PaymentsAuthorityOutput as AuthorityOutput};

@@ -678,6 +678,3 @@ fn kept_part(bytes: &[u8]) -> Result<JoinPart, Rejection> {
 fn scheme(error: SchemeError) -> Rejection {
     Rejection::new(Code::BadKey, error.to_string())
 }
-
-/// The name of [`BankTools`] in the released version.
-pub type BankWorld<'a> = BankTools<'a>;

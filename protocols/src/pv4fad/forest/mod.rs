@@ -388,12 +388,6 @@ impl PaymentsForest {
     }
 }
 
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    ForestCells as Cells, LeafScores as Scores, PaymentsForest as Forest, SplitRange as Range,
-};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -400,12 +400,3 @@ impl NetworkJob {
 fn to_bank(bank: &Name, message: RelayedMessage) -> NetworkOutput {
     Output::Send { to: Peer::Party(bank.clone()), message }
 }
-
-/// The name of [`NetworkTools`] in the released version.
-pub type NetworkWorld<'a> = NetworkTools<'a>;
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{
-    PaymentLayout as Layout, PaymentQuery as Asked, PaymentSides as Payment, VersionPhase as Phase,
-};

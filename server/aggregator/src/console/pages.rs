@@ -136,7 +136,7 @@ fn time(ms: Option<u64>) -> String {
 /// How a job stands or ended, as HTML.
 fn state(job: &JobStatus) -> String {
     match &job.outcome {
-        None => Escaped(&job.phase_text()).to_string(),
+        None => Escaped(&job.phase.to_string()).to_string(),
         Some(JobOutcome::Done) => "<span class=\"good\">done</span>".to_owned(),
         Some(JobOutcome::Cancelled) => "cancelled".to_owned(),
         Some(JobOutcome::Failed { code, .. }) => {

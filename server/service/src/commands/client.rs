@@ -34,7 +34,7 @@ pub fn say_waits() -> impl Fn(&CallError) + Send + Sync + 'static {
 pub fn advised(error: anyhow::Error) -> anyhow::Error {
     let advice = match error.chain().find_map(|cause| cause.downcast_ref()) {
         Some(CallError::Refused { problem, .. }) => advice(&problem.code),
-        Some(CallError::Unreachable { why, .. }) => match OutageCause::of(why) {
+        Some(CallError::Unreachable { cause, .. }) => match cause {
             OutageCause::ForwardProxy => "",
             OutageCause::Answered(code) if !advice(code).is_empty() => advice(code),
             _ => "\n  is the service running there? (--aggregator, --authority, --url)",

@@ -258,17 +258,6 @@ impl<M: Stored + Send + 'static> Driver<M> {
         self.run(job, slot, records, step).await
     }
 
-    /// Runs [`Driver::step`]. Released versions let the caller defer the write; now the machine's [`Role`] decides.
-    #[doc(hidden)]
-    pub async fn step_unseen<W: Send + Sync + 'static, S: PartialEq + 'static>(
-        self: &Arc<Self>,
-        job: Hash,
-        _seen: fn(&M) -> Option<S>,
-        transition: impl FnOnce(M, &mut Context<'_>) -> Transition<M, W> + Send + 'static,
-    ) -> Result<Done<W>, Failure> {
-        self.step(job, transition).await
-    }
-
     /// Makes a machine, or steps the one that is there.
     ///
     /// # Errors

@@ -25,7 +25,7 @@ use axum::routing::get;
 
 pub use limits::Limits;
 pub use observe::Readiness;
-pub use peer_filter::{Door, PeerFilter};
+pub use peer_filter::PeerFilter;
 pub use problem::Problem;
 pub(crate) use serve::LocalPeer;
 pub use serve::{Access, HttpCaller, Server};

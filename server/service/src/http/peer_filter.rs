@@ -57,9 +57,6 @@ pub struct PeerFilter {
     unlisted: Arc<Mutex<HashMap<IpAddr, Instant>>>,
 }
 
-/// Its name in the released version.
-pub type Door = PeerFilter;
-
 impl From<Access> for PeerFilter {
     fn from(access: Access) -> Self {
         Self::new(access, &[])

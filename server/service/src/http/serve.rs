@@ -400,7 +400,3 @@ pub async fn run_until<T>(
         never = relay => never,
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::HttpCaller as Caller;

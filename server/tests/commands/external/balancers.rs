@@ -10,8 +10,8 @@ use quorate_client::blob::{BlobWriter, Transfer, download};
 use quorate_client::invitations::InvitationLine;
 use quorate_client::store::Store;
 use quorate_client::transport::{Ask, CallError, Transport};
-use quorate_server::http::tls::Tls;
-use quorate_server::http::{Access, Limits, PeerFilter, Readiness, Server, app};
+use quorate_server::service::http::tls::Tls;
+use quorate_server::service::http::{Access, Limits, PeerFilter, Readiness, Server, app};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
@@ -182,7 +182,8 @@ async fn a_balancer_names_callers_on_a_connection_that_outlives_idle_ones() {
     let tls = Tls::open(&store, "a", vec!["localhost".to_owned()], None).await.unwrap();
     let limits = Limits { header_timeout: Duration::from_secs(2), ..Limits::default() };
     let filter = PeerFilter::new(Access::Loopback, &["127.0.0.2/32".parse().unwrap()]);
-    let caller = async |caller: quorate_server::http::HttpCaller| format!("{}!", caller.addr.ip());
+    let caller =
+        async |caller: quorate_server::service::http::HttpCaller| format!("{}!", caller.addr.ip());
     let routes = Router::new().route("/caller", axum::routing::get(caller));
     let app = app(routes, &limits, filter.clone(), Readiness::always());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

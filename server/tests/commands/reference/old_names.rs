@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use clap::{CommandFactory as _, Parser as _};
 use quorate_server::commands::Cli;
-use quorate_server::http::observe::METRICS;
+use quorate_server::service::http::observe::METRICS;
 
 use super::commands::list_commands;
 use super::{check_page, format_code, format_table, list_pages, read_file};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::{Arg, ArgAction};
 use quorate_protocols::rejection::Code;
 use quorate_server::commands::ExitStatus;
-use quorate_server::http::observe::METRICS;
+use quorate_server::service::http::observe::METRICS;
 use serde_json::Value;
 
 use super::commands::{is_visible, list_commands};

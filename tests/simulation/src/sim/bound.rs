@@ -348,7 +348,7 @@ mod tests {
         for message in [name_earlier(4), join(4)] {
             assert_eq!(deliver(&mut job, lab, message), Some(Code::OutOfBound));
         }
-        assert_eq!(job.state_name(), "Collecting");
+        assert_eq!(job.job_phase().name(), "Collecting");
     }
 
     #[test]

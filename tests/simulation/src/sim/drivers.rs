@@ -393,7 +393,7 @@ impl Simulation {
     fn controlled(&mut self, party: usize, bytes: &[u8]) {
         let from = Peer::Party(self.lab.parties[party].entry.party.clone());
         let Some(job) = self.aggregator_job() else { return };
-        let state = job.state_name();
+        let state = job.job_phase().name();
         let message = Message::from_wire(bytes).unwrap();
         if matches!(message, Message::Leave(_)) {
             self.strike(Actor::Aggregator, LEAVES);
@@ -475,7 +475,7 @@ impl Simulation {
     fn submitted(&mut self, party: usize, header: &[u8], ciphertext: Vec<u8>) {
         let header = Signed::<SubmitHeader>::from_wire(header).unwrap();
         let Some(job) = self.aggregator_job() else { return };
-        let state = job.state_name();
+        let state = job.job_phase().name();
         let early = job.admit(self.now_ms, &header).err().or_else(|| {
             let claimed = header.peek().map(|header| header.ciphertext).ok();
             (claimed != Some(bulk(&ciphertext)))

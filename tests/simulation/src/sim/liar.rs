@@ -853,7 +853,7 @@ impl Simulation {
 
     /// Before round 0 a participant of the key is shown other posts, or another call.
     fn lie_about_the_key(&mut self) {
-        if self.aggregator_job().is_none_or(|job| job.state_name() != "Keying") {
+        if self.aggregator_job().is_none_or(|job| job.job_phase().name() != "Keying") {
             return;
         }
         let trouble = core::mem::take(&mut self.trouble);

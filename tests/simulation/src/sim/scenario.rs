@@ -409,7 +409,7 @@ pub(super) fn late_submission_to(mut stage: HonestSide) -> Result<(), String> {
         let join = party.join_message(&cx, keys.certificates.clone());
         job = handle(job, now_ms, message(join))?.0;
     }
-    while job.state_name() == "Keying" {
+    while job.job_phase().name() == "Keying" {
         for request in job.requests() {
             if let Output::Send { message: Message::KeyAsk(shown), .. } = request {
                 let post = stage.ask_key(&shown).map_err(|e| e.to_string())?;
@@ -434,8 +434,8 @@ pub(super) fn late_submission_to(mut stage: HonestSide) -> Result<(), String> {
     }
     now_ms += manifest.deadlines.collect_ms;
     job = handle(job, now_ms, aggregator::AggregatorEvent::Wake)?.0;
-    if job.state_name() != "Promising" {
-        return Err(format!("{} after the deadline", job.state_name()));
+    if job.job_phase().name() != "Promising" {
+        return Err(format!("{} after the deadline", job.job_phase().name()));
     }
     let (_, outputs) = handle(job, now_ms, message(Message::Submit(late.header)))?;
     let rejection = outputs.into_iter().find_map(|output| match output {

@@ -606,7 +606,7 @@ impl Simulation {
         match node {
             Actor::Aggregator => {
                 let job = state.map(|bytes| super::drivers::load_aggregator(bytes).0);
-                ("aggregator", job.map_or("Absent", |job| job.state_name()))
+                ("aggregator", job.map_or("Absent", |job| job.job_phase().name()))
             }
             Actor::Authority(_) => {
                 let job = state.map(|bytes| wire::decode::<AuthorityJob>(bytes).unwrap());

@@ -58,7 +58,7 @@ impl VerticalFixture {
                 self.samples.entry(kind(own)).or_insert_with(|| message.to_wire());
             }
         }
-        let phase = world.job().status().phase;
+        let phase = world.job().status().phase.to_string();
         self.aggregators.entry(phase.clone()).or_insert_with(|| encode(world.job()));
         if let Some(machine) = world.authorities.first().and_then(|a| a.machine.as_ref()) {
             self.authorities.entry(phase.clone()).or_insert_with(|| machine.clone());

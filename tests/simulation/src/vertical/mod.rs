@@ -34,6 +34,7 @@ use quorate_protocols::fedv::work::{
     Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
 use quorate_protocols::fedv::{check_epoch, shape_of, spec};
+use quorate_protocols::job::JobPhase;
 use quorate_protocols::job::{AcceptanceMinimums, JobPackage, Manifest, RosterEntry};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -744,7 +745,9 @@ impl VerticalSimulation {
         // Joining and saying what rows there are is repeated until both are known.
         let status = self.job().status();
         let own = self.parties.get(index).map(|party| party.name.clone());
-        if status.phase == "gathering" && own.is_some_and(|own| status.missing.contains(&own)) {
+        if status.phase == JobPhase::Gathering
+            && own.is_some_and(|own| status.missing.contains(&own))
+        {
             self.announce(index);
         }
         let view = self.job().view(&self.parties.get(index).map_or(name("x"), |p| p.name.clone()));
@@ -1234,7 +1237,7 @@ pub fn outcome_without(
         world.step();
         let status = world.job().status();
         let due = |(_, opened, _): &(usize, u64, Code)| status.opened >= *opened;
-        if status.phase != "registering"
+        if status.phase != JobPhase::Registering
             && let Some(next) = leaving.iter().position(due)
         {
             let (party, _, code) = leaving.remove(next);

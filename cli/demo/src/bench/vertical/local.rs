@@ -32,7 +32,7 @@ use quorate_protocols::fedv::work::{
     Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
 use quorate_protocols::fedv::{PROTOCOL_ID, shape_of, spec};
-use quorate_protocols::internal::JobPhase;
+use quorate_protocols::job::JobPhase;
 use quorate_protocols::job::{
     AcceptanceMinimums, AuthorityKey, Deadlines, JobPackage, Manifest, RosterEntry,
 };
@@ -560,7 +560,7 @@ impl<'a> LocalJob<'a> {
         }
         for _ in 0..ROUNDS {
             for at in 0..=self.passive.len() {
-                if JobPhase::of(&self.aggregator.status().phase) == JobPhase::Collecting {
+                if self.aggregator.status().phase == JobPhase::Collecting {
                     return Ok(());
                 }
                 let messages = match self.member(at).machine {
@@ -956,7 +956,3 @@ fn with_features<'a>(
     };
     uploads.iter().zip(&frozen.features).map(whole).collect()
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{LocalJobPlan as Plan, RoleLink as Link, RowSource as Rows, VerticalCosts as Costs};

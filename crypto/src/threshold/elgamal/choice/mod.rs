@@ -429,7 +429,3 @@ impl ChoiceKey {
         Ok(ciphers)
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::ChosenCiphertexts as Chosen;

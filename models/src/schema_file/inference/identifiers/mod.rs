@@ -127,7 +127,3 @@ pub fn refuse_identifiers(workload: &Workload) -> Result<(), Rejection> {
     }
     Ok(())
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::IdentifierKind as Identifier;

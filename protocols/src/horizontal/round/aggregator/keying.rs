@@ -44,9 +44,9 @@ impl AggregatorJob {
     /// Where masks are made by many: what the parties see of it. A post or a promise that changes nothing of this is sent again
     /// after a crash, and need not be stored by itself.
     #[must_use]
-    pub fn shown_of_masks(&self) -> Option<(&'static str, (u16, usize))> {
+    pub fn shown_of_masks(&self) -> Option<(crate::job::JobPhase, (u16, usize))> {
         let is_long = self.keying()?.only_members_answer();
-        is_long.then_some((self.state_name(), self.key_progress()?))
+        is_long.then_some((self.job_phase(), self.key_progress()?))
     }
 
     /// The number of the call and of the posts of [`key_transcript`](Self::key_transcript): no other one has the same.

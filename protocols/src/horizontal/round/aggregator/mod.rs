@@ -658,7 +658,3 @@ impl AggregatorJob {
         }
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::{AggregatorEvent as Event, OpenedSumRef as Opened, RoundStatus as Status};

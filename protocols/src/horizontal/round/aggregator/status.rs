@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{AggregatorJob, AggregatorPhase, Outcome};
-use crate::job::JobPackage;
+use crate::job::{JobPackage, JobPhase};
 use crate::rejection::{Code, Culprit};
 use crate::round::keying::JobKey;
 use crate::round::messages::{ResultRecord, RoundOpen};
@@ -16,8 +16,8 @@ use quorate_crypto::sum::Label;
 /// What the aggregator shows about a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RoundStatus {
-    /// Name of the phase.
-    pub phase: String,
+    /// The phase.
+    pub phase: JobPhase,
     /// Round that is open or next.
     pub round: u32,
     /// Attempt of it.
@@ -138,21 +138,21 @@ impl AggregatorJob {
         }
     }
 
-    /// Name of the phase, for reports.
+    /// Returns the phase without its state.
     #[must_use]
-    pub const fn state_name(&self) -> &'static str {
+    pub const fn job_phase(&self) -> JobPhase {
         match &self.phase {
-            AggregatorPhase::Registering => "Registering",
-            AggregatorPhase::Gathering(_) => "Gathering",
-            AggregatorPhase::Keying(_) => "Keying",
-            AggregatorPhase::Collecting(_) => "Collecting",
-            AggregatorPhase::Promising(_) => "Promising",
-            AggregatorPhase::Releasing(_) => "Releasing",
-            AggregatorPhase::Opening(_) => "Opening",
-            AggregatorPhase::Tombstoning(_) => "Tombstoning",
-            AggregatorPhase::Finished(_) => "Finished",
-            AggregatorPhase::Carrying(_) => "Carrying",
-            AggregatorPhase::Adopting(..) => "Adopting",
+            AggregatorPhase::Registering => JobPhase::Registering,
+            AggregatorPhase::Gathering(_) => JobPhase::Gathering,
+            AggregatorPhase::Keying(_) => JobPhase::Keying,
+            AggregatorPhase::Collecting(_) => JobPhase::Collecting,
+            AggregatorPhase::Promising(_) => JobPhase::Promising,
+            AggregatorPhase::Releasing(_) => JobPhase::Releasing,
+            AggregatorPhase::Opening(_) => JobPhase::Opening,
+            AggregatorPhase::Tombstoning(_) => JobPhase::Tombstoning,
+            AggregatorPhase::Finished(_) => JobPhase::Finished,
+            AggregatorPhase::Carrying(_) => JobPhase::Carrying,
+            AggregatorPhase::Adopting(..) => JobPhase::Adopting,
         }
     }
 
@@ -168,7 +168,7 @@ impl AggregatorJob {
             }
         };
         RoundStatus {
-            phase: self.state_name().to_owned(),
+            phase: self.job_phase(),
             round,
             attempt,
             opened,

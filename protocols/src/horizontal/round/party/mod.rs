@@ -932,7 +932,3 @@ impl PartyJob {
         &self.me.party
     }
 }
-
-// The names in released versions.
-#[doc(hidden)]
-pub use self::RoundPartyEvent as Event;

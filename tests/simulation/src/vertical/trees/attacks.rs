@@ -17,6 +17,7 @@ use quorate_protocols::fedv::trees::OPENED_BITS;
 use quorate_protocols::fedv::trees::grow::{DrawnNode, DrawnTree, LEAF_BITS};
 use quorate_protocols::fedv::trees::worker::{TreeStep, round_to};
 use quorate_protocols::fedv::work::Participant;
+use quorate_protocols::job::JobPhase;
 use quorate_protocols::job::{AcceptanceMinimums, Manifest, Outcome, roster_root};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
@@ -269,7 +270,7 @@ pub fn count_steered_trees(owner: usize, labels: LabelPrivacy, rows: u32) -> usi
     let trees = VerticalTrees { trees: 12, depth: 3, ..VerticalTrees::default() };
     let plan = TreePlan { trees, labels, authorities: 1, ..TreePlan::generate(1, (4, 1), rows) };
     let mut world = TreeWorld::new(1, plan);
-    world.run_until(|job| job.status().phase == "collecting");
+    world.run_until(|job| job.status().phase == JobPhase::Collecting);
     let from = world.parties[owner].entry.party.clone();
     let view = world.aggregator.1.view(&from);
     let (epoch, open) = (view.epoch.unwrap().peek().unwrap(), view.batch.unwrap().peek().unwrap());
@@ -359,7 +360,7 @@ fn replay_a_batch_in_a_new_epoch() -> Result<(), String> {
     let last = world.manifest.deadlines.max_attempts - 1;
     world.run_until(|job| job.status().attempt == last);
     let old = world.aggregator.1.view(&holder).batch.unwrap();
-    world.run_until(|job| job.status().epoch > 0 && job.status().phase == "collecting");
+    world.run_until(|job| job.status().epoch > 0 && job.status().phase == JobPhase::Collecting);
     let mut view = world.aggregator.1.view(&holder);
     view.batch = Some(old);
     let TreeParty { identity, machine, worker, .. } = &mut world.parties[0];
@@ -547,7 +548,9 @@ pub fn download_single_uploads() -> Vec<bool> {
     let mut world = small_world();
     let mut served = Vec::new();
     for step in [1, 6] {
-        world.run_until(|job| job.status().opened == step && job.status().phase == "opening");
+        world.run_until(|job| {
+            job.status().opened == step && job.status().phase == JobPhase::Opening
+        });
         let job = &world.aggregator.1;
         let label = job.live_labels()[0];
         for (party, _) in job.uploads(&label).unwrap() {

@@ -24,6 +24,7 @@ use quorate_protocols::fedv::trees::worker::draw_dither;
 use quorate_protocols::fedv::trees::worker::{OpenedStep, TreeWorker};
 use quorate_protocols::fedv::trees::{OPENED_BITS, leaf_noise, leaf_sigma, residual_bits, step};
 use quorate_protocols::fedv::work::{Participant, row_bits};
+use quorate_protocols::job::JobPhase;
 use quorate_protocols::job::{AcceptanceMinimums, AuthorityKey, Manifest, Outcome, RosterEntry};
 use quorate_protocols::machine::{Context, Output, Peer};
 use quorate_protocols::rejection::Rejection;
@@ -451,7 +452,7 @@ impl TreeWorld {
         match work {
             TreePartyWork::Upload(at, nonce) => {
                 let status = self.aggregator.1.status();
-                if status.phase != "collecting" || !status.missing.contains(own.me) {
+                if status.phase != JobPhase::Collecting || !status.missing.contains(own.me) {
                     return;
                 }
                 let bytes = match worker.encrypt(&own, &at, nonce) {

@@ -155,7 +155,7 @@ impl RecordedRound {
 
     fn open_sum(&mut self) {
         let Some(Output::Work(work)) = self.aggregator.requests().pop() else {
-            panic!("the aggregator is {}", self.aggregator.state_name());
+            panic!("the aggregator is {}", self.aggregator.job_phase());
         };
         self.check_suspects(work.label);
         let load = |blob| self.blobs.iter().find(|bytes| bulk(bytes) == blob).unwrap().clone();
