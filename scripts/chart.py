@@ -226,7 +226,6 @@ class ChartTest(unittest.TestCase):
             ("role=authority", enable, reuse),
             ("role=aggregator", enable, reuse),
             (f"role=authority,{enable}", "role=authority", "--reset-values"),
-            ("role=authority,witness.enabled=true", "role=authority", reuse),
         ]
         for number, (before, after, flag) in enumerate(upgrades):
             with self.subTest(before=before, after=after):

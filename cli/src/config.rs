@@ -158,12 +158,9 @@ mod tests {
     }
 
     #[test]
-    fn old_keys_work_and_the_command_line_overrides_them_under_either_name() {
-        let old = "any = true\npatience = 5\nwitness = \"w\"\n";
-        assert_eq!(of("party", old, "").unwrap(), ["--any", "--patience=5", "--witness=w"]);
-        let flags = "--auto-join --retry-timeout=9 --rollback-guard g";
-        assert_eq!(of("party", old, flags).unwrap(), [""; 0]);
-        assert_eq!(of("party", "retry-timeout = 5", "--patience 9").unwrap(), [""; 0]);
+    fn the_command_line_overrides_a_key() {
+        assert_eq!(of("party", "retry-timeout = 5", "").unwrap(), ["--retry-timeout=5"]);
+        assert_eq!(of("party", "retry-timeout = 5", "--retry-timeout 9").unwrap(), [""; 0]);
     }
 
     #[test]

@@ -55,7 +55,7 @@ pub(super) struct JoinArgs {
     #[command(flatten)]
     shared: SharedArgs,
     /// Maximum time to retry an unreachable service, in seconds.
-    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 60)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 60)]
     retry_timeout: u64,
     /// Output as JSON.
     #[arg(long)]

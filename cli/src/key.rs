@@ -46,7 +46,6 @@ enum KeyAction {
         /// How long an unreachable authority is tried again, in seconds.
         #[arg(
             long = "retry-timeout",
-            alias = "patience",
             value_name = "SECONDS",
             default_value_t = 60
         )]

@@ -189,7 +189,6 @@ enum Command {
     /// Rotate or show a party's keys.
     Key(key::KeyArgs),
     /// Print the security properties of each protocol and scheme.
-    #[command(alias = "cards")]
     Security(security::SecurityArgs),
     /// Compute the privacy cost of a noise level, or the noise level for a privacy budget.
     Dp(dp::DpArgs),
@@ -198,7 +197,6 @@ enum Command {
     /// Diagnose a service or party, and suggest fixes.
     Doctor(doctor::DoctorArgs),
     /// Print the audit log of a service or party, or export and prove its entries.
-    #[command(alias = "facts")]
     Log(log::LogArgs),
     /// Check the exported logs of the services against a bank's policy.
     Verify(verify::VerifyArgs),

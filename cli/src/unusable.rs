@@ -11,7 +11,7 @@ pub(super) struct UnusableLimits {
     /// unreadable, or missing beyond the training's share. Beyond it, the command fails. In 100 or more rows, the default is 0.5,
     /// and does not count unknown categories. The flag also limits the rows that get no score, and in `model evaluate` those
     /// without a label. Repeat it to give a column its own limit, such as `merchant=0.9`.
-    #[arg(long, alias = "lose", value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]
+    #[arg(long, value_name = "[COLUMN=]SHARE", value_parser = parse_limit)]
     max_unusable_share: Vec<(Option<String>, f64)>,
 }
 

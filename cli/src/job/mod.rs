@@ -111,7 +111,6 @@ enum JobAction {
         authority_token: Option<SecretArgument>,
     },
     /// Remove the influence of one party from a model, so that the other parties can continue without it.
-    #[command(alias = "erase")]
     Unlearn {
         /// Id of the job, or a prefix of the id.
         #[arg(value_parser = id_in)]

@@ -43,7 +43,7 @@ pub(crate) struct TrainingFlags {
     pub(crate) rounds: Option<u32>,
     /// Fraction of its rows that every party excludes from training to measure the model, from 0.01
     /// to 0.5.
-    #[arg(long, alias = "held-out", value_name = "FRACTION")]
+    #[arg(long, value_name = "FRACTION")]
     pub(crate) validation_fraction: Option<f64>,
     /// Maximum number of rows of a table that counts in full. A larger table contributes only a
     /// sample. The default is 1048576; for all parties together, it is 2^32 with boosted trees and

@@ -342,7 +342,7 @@ pub(super) struct ApproveArgs {
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
     /// Rejection of the job instead of approval.
-    #[arg(long, alias = "refuse")]
+    #[arg(long)]
     reject: bool,
     /// Approval without a confirmation prompt.
     #[arg(long)]

@@ -197,7 +197,7 @@ struct Participation {
     /// cannot see, and exits with an error when the job is done. Without --seen-alone, the first
     /// exact sum on a data set decides for all later ones. In jobs with noise, it only warns you. A vertical
     /// party or a payment network fails before it joins, also for this share of unreadable rows.
-    #[arg(long, alias = "lose", value_name = "SHARE")]
+    #[arg(long, value_name = "SHARE")]
     max_unusable_share: Option<f64>,
     /// Weight of each vector in an averaging job, in rows.
     #[arg(long, value_name = "ROWS", default_value_t = 1)]
@@ -216,10 +216,10 @@ struct Participation {
     job_title: Option<String>,
     /// Automatic choice of the job: the oldest one that fits the data and can start or continue
     /// with this party. The party waits until such a job exists.
-    #[arg(long, alias = "any")]
+    #[arg(long)]
     auto_join: bool,
     /// Continuous operation: when a job ends, the party joins the next one, until you stop it.
-    #[arg(long, alias = "stay", requires = "auto_join")]
+    #[arg(long, requires = "auto_join")]
     keep_running: bool,
     /// Maximum number of concurrent jobs.
     #[arg(
@@ -243,7 +243,7 @@ struct Participation {
     /// Permission to contribute values that the party already contributed to another job. Anybody
     /// who sees two sums whose contributors differ only in this party can compute those values.
     /// This flag includes --seen-alone.
-    #[arg(long, alias = "allow-repeats")]
+    #[arg(long)]
     allow_reuse: bool,
     /// Consent that others may learn this party's own figures, even single rows. They can if it is
     /// one of two contributors to exact counts, the only new party, or the only party whose table
@@ -316,7 +316,7 @@ struct Participation {
     #[arg(long, value_name = "FILE.json", output_file())]
     insecure_replay: Option<PathBuf>,
     /// Maximum time to retry an unreachable service, in seconds.
-    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 600)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     retry_timeout: u64,
     /// Port on 127.0.0.1 for /healthz, /readyz and /metrics.
     #[arg(long, value_name = "PORT")]

@@ -38,7 +38,7 @@ pub struct BenchSum {
     #[arg(long, default_value_t = 1)]
     pub authorities: u32,
     /// Cipher that generates the pads: aes256-ctr (or 1), or chacha20 (or 2).
-    #[arg(long = "pad-cipher", alias = "suite", value_name = "CIPHER")]
+    #[arg(long = "pad-cipher", value_name = "CIPHER")]
     #[arg(default_value = "aes256-ctr", value_parser = parse_suite)]
     pub suite: PadSuite,
     /// Number of holders of a threshold key, not counting the authority.

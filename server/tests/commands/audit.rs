@@ -32,7 +32,7 @@ fn the_log_shows_who_did_what_and_when() {
     let words: Vec<&str> = shown.split_whitespace().collect();
     assert_eq!((shown.lines().count(), &words[2..5]), (1, &["anna", "token.created", "bert"][..]));
     let event: Value = serde_json::from_str(
-        &world.run("facts --token anna --json --kind token.created --person bert"),
+        &world.run("log --token anna --json --kind token.created --person bert"),
     )
     .unwrap();
     let second = event["at_ms"].as_u64().unwrap() / 1000;

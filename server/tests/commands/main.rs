@@ -216,7 +216,7 @@ fn an_address_that_cannot_work_is_refused_with_one_that_can() {
         [&party[..], &["--aggregator", good, "--authority", bad]].concat(),
         vec!["job", "--aggregator", bad, "list"],
         vec!["job", "budget", "ab", "--authority", bad],
-        vec!["facts", "--url", bad],
+        vec!["log", "--url", bad],
         vec!["key", "rotate", "--store", store, "--authority", bad],
         vec!["aggregator", "--store", store, "--authority", bad],
         vec!["authority", "--name", "a", "--store", store, "--aggregator", bad],

@@ -139,7 +139,7 @@ fn a_job_names_who_created_it_and_ended_jobs_are_not_told_to_who_waits() {
         !id.is_empty()
     });
     let facts = quorate()
-        .args(["facts", "--json", "--token"])
+        .args(["log", "--json", "--token"])
         .arg(operator.join("operator.token"))
         .output();
     let facts = text(&facts.unwrap().stdout);

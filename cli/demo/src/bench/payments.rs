@@ -47,7 +47,7 @@ pub struct BenchPayments {
     #[arg(long, default_value_t = plaintext::DEPTH)]
     pub depth: u32,
     /// Maximum number of payments that one account contributes if there is noise.
-    #[arg(long = "max-rows", alias = "most-rows", value_name = "N", default_value_t = plaintext::MOST_ROWS)]
+    #[arg(long = "max-rows", value_name = "N", default_value_t = plaintext::MOST_ROWS)]
     pub most_rows: NonZeroU32,
     /// Privacy budgets to measure, as epsilon per account at delta 1e-6.
     #[arg(long, value_delimiter = ',', default_values_t = [1.0, 2.0, 4.0, 8.0])]

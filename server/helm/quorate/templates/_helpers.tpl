@@ -55,12 +55,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 
-{{- /* The values of the rollback guard. `witness` is their old key; the volume keeps that name so that upgrades find it. */}}
+{{- /* The values of the rollback guard. Its volume is called `witness`, so that upgrades find it. */}}
 {{- define "quorate.rollbackGuard" -}}
 {{- $guard := deepCopy (.Values.rollbackGuard | default dict) }}
-{{- range $key, $value := .Values.witness | default dict }}
-  {{- $_ := set $guard $key $value }}
-{{- end }}
 {{- /* Services that set `enabled` have the guard as a claim template. No upgrade can add or remove one. */}}
 {{- $_ := set $guard "isTemplate" (and (ne .Values.role "party") (eq (toString $guard.enabled) "true")) }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}

@@ -75,7 +75,7 @@ pub fn arguments(
     for (key, value) in &settings {
         let place = find_line(text, key.span().start);
         let name = key.get_ref().as_str();
-        let Some(arg) = flags(command).find(|arg| flag_names(arg).any(|known| known == name))
+        let Some(arg) = flags(command).find(|arg| arg.get_long() == Some(name))
         else {
             if skips_unknown {
                 continue;
@@ -127,16 +127,11 @@ fn find_line(text: &str, offset: usize) -> usize {
     text.get(..offset).unwrap_or_default().matches('\n').count() + 1
 }
 
-/// Returns the name of a flag, followed by its old names.
-fn flag_names(arg: &Arg) -> impl Iterator<Item = &str> {
-    arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default())
-}
-
-/// Checks whether the command line or the environment sets the flag, under any of its names.
+/// Checks whether the command line or the environment sets the flag.
 fn is_given(arg: &Arg, given: &[OsString]) -> bool {
     let here = |word: &OsString| {
         let flag = word.to_str().and_then(|word| word.strip_prefix("--")?.split('=').next());
-        flag_names(arg).any(|name| Some(name) == flag)
+        flag.is_some() && flag == arg.get_long()
     };
     let by_hand = (arg.get_long() == Some("aggregator")).then(|| OsStr::new("QUORATE_AGGREGATOR"));
     let set = |name: &OsStr| std::env::var_os(name).is_some_and(|value| !value.is_empty());

@@ -22,7 +22,7 @@ pub struct StoreArgs {
     key_command: Option<String>,
     /// Folder on another volume than the store's, which notices an older copy of the store and two running
     /// copies. Once used, the store opens with it alone.
-    #[arg(long = "rollback-guard", alias = "witness", value_name = "DIR")]
+    #[arg(long = "rollback-guard", value_name = "DIR")]
     witness: Option<PathBuf>,
 }
 

@@ -1,4 +1,4 @@
-//! Generates `docs/reference.md` and `docs/old-names.md`, and checks the names and links in help texts and docs.
+//! Generates `docs/reference.md`, and checks the links in help texts and docs.
 //!
 //! To rewrite the pages, run `QUORATE_BLESS=1 cargo test --workspace --test commands reference::`.
 
@@ -6,7 +6,6 @@ mod commands;
 mod examples;
 mod help;
 mod links;
-mod old_names;
 mod page;
 mod sources;
 

@@ -16,8 +16,7 @@ const ROLES: [&str; 3] = ["authority", "aggregator", "party"];
 
 const INTRODUCTION: &str = "\
 Use this page to look up a [command or flag](#commands), [setting](#settings), [route](#routes), [metric](#metrics),
-[audit event](#audit-events), [error code](#error-codes) or [exit status](#exit-statuses). If a name from an earlier
-version is missing, see [Old names](old-names.md).
+[audit event](#audit-events), [error code](#error-codes) or [exit status](#exit-statuses).
 ";
 
 const COMMANDS: &str = "\

@@ -58,12 +58,12 @@ fn tokens_count_at_their_service_and_until_their_time_is_over() {
         let token = world.run("token create watcher --role observer --days 2 --store agg");
         world.write("watcher.token", &token);
         let facts =
-            |port: u32| format!("facts --url http://127.0.0.1:{port} --token watcher.token");
+            |port: u32| format!("log --url http://127.0.0.1:{port} --token watcher.token");
         world.run(&facts(7100));
         let refused = world.fail(&facts(7101));
         assert!(refused.contains("TOKEN_FOREIGN"), "{refused}");
         // What others could read on its way is not sent.
-        let refused = world.fail("facts --url http://agg.example:7100 --token watcher.token");
+        let refused = world.fail("log --url http://agg.example:7100 --token watcher.token");
         assert!(refused.contains("in the clear") || refused.contains("127.0.0.1"), "{refused}");
         world.kill("agg");
         world.serve_at(Some("+3d"), "agg", "aggregator --store agg --listen 127.0.0.1:7100");
@@ -72,7 +72,7 @@ fn tokens_count_at_their_service_and_until_their_time_is_over() {
         world.kill("agg");
         world.serve("agg", AGGREGATOR);
         world.run("token revoke watcher --store agg");
-        let refused = world.fail("facts --url https://agg.example:7100 --token watcher.token");
+        let refused = world.fail("log --url https://agg.example:7100 --token watcher.token");
         assert!(refused.contains("TOKEN_REFUSED"), "{refused}");
     });
 }
