@@ -39,7 +39,7 @@ TEST := $(CARGO) test --workspace --locked --no-fail-fast
 # Incremental compilation pays only after an edit, and slows the first build.
 export CARGO_INCREMENTAL ?= 0
 
-.PHONY: help setup demo test test-rest test-all lint weekly-checks soak fuzz upgrade tfhe-example bench bench-peers papers recipes \
+.PHONY: help setup demo test test-rest test-all lint weekly-checks soak fuzz tfhe-example bench bench-peers papers recipes \
 	docs python programs deb image release clean
 
 help:
@@ -190,7 +190,7 @@ bench: setup
 
 soak: SEED := $(shell echo $$RANDOM)
 # Ignored tests that write fixtures, or need an earlier program or outside data.
-soak: CHORES := released::make seeds_of_the_fuzzers another_version newer_version $(if $(QUORATE_OUTSIDE_DATA),,outside_data)
+soak: CHORES := released::make seeds_of_the_fuzzers $(if $(QUORATE_OUTSIDE_DATA),,outside_data)
 soak: test weekly-checks tfhe-example
 	@scripts/setup.sh venv tests
 	scripts/python.sh dev
@@ -205,17 +205,6 @@ fuzz: setup
 	cd tests/fuzz && for target in $$($(CARGO) fuzz list); do \
 		$(CARGO) fuzz run --sanitizer none --codegen-units 16 $$target -- -max_total_time=$(FUZZ_SECONDS); \
 	done
-
-# The earlier program is built in a folder of its own.
-upgrade: EARLIER ?= 8f63ebd4
-upgrade: OLD := $(abspath $(or $(CARGO_TARGET_DIR),target))/earlier
-upgrade:
-	@scripts/setup.sh venv tests
-	@test -d $(OLD)/source || git worktree add --detach $(OLD)/source $(EARLIER)
-	git -C $(OLD)/source checkout --quiet --detach $(EARLIER)
-	cd $(OLD)/source && CARGO_TARGET_DIR=$(OLD) $(CARGO) build --locked -p quorate-server
-	QUORATE_EARLIER=$(OLD)/debug/quorate $(TEST) --test deployment \
-		-- --include-ignored another_version newer_version
 
 # Compiles mdBook and its plug-in for diagrams only if they are not installed.
 docs:

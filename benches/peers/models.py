@@ -99,12 +99,11 @@ class Trained:
     model: str
 
 
-def write_job_file(schema: Path, model: str, parties: int, edition: int | None) -> Path:
+def write_job_file(schema: Path, model: str, parties: int, edition: int) -> Path:
     """Writes a job file with this schema and otherwise default keys, and returns its path."""
     tables = re.sub(r"^(\[+)", rf"\1{model}.schema.", schema.read_text(), flags=re.MULTILINE)
     head = f'title = "defaults"\nmax_parties = {parties}\nquorum = {parties}\n'
-    if edition is not None:
-        head = f"format = 2\n{head}[{model}]\nedition = {edition}\n"
+    head += f"[{model}]\nedition = {edition}\n"
     job = schema.with_name("job.toml")
     job.write_text(f"{head}[{model}.schema]\n{tables}")
     return job
@@ -116,14 +115,10 @@ def together(
     model: str,
     more: tuple[str, ...] = (),
     *,
-    has_job_file: bool = False,
-    edition: int | None = None,
     serve: Callable[[Path, Path], Services] = Services,
 ) -> Trained:
     """Trains with the commands of the manual; `more` are further arguments of `quorate job create`.
 
-    The job has the settings of `--train`, or with `has_job_file` the defaults of a job file.
-    With an `edition`, that file has `format = 2`.
     `serve` makes the services from the program and a folder.
     """
     with tempfile.TemporaryDirectory() as name:
@@ -146,8 +141,6 @@ def together(
         task.later.drop(columns=task.target).to_csv(folder / "new.csv", index=False)
         with serve(binary, folder) as services:
             settings = ["--train", str(schema), "--model", model, "--parties", str(len(files))]
-            if has_job_file or edition is not None:
-                settings = [str(write_job_file(schema, model, len(files), edition))]
             # With --model, the time of a party would include its adapted model.
             job = services.run_created([*settings, *more], files)
             services.command(["job", "result", job.job, "--out", str(folder / "model.json")])

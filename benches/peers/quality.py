@@ -1,6 +1,5 @@
 """Compares the average precision of the default boosted trees with XGBoost's on many tables.
 
-Quorate trains once with the settings of `--train`, and once with the defaults of a job file.
 XGBoost trains on the pooled rows with its default of 256 bins. A second XGBoost model with 64 bins shows how much a
 small change of settings moves the figure by chance. Prints the differences from the first model as Markdown.
 
@@ -25,9 +24,9 @@ def measure_xgboost(task: Task, bins: int) -> float:
     return judge_baseline(task, partial(trees, bins=bins), range(len(task.banks)))[0]
 
 
-def measure_quorate(binary: Path, task: Task, *, has_job_file: bool) -> float:
+def measure_quorate(binary: Path, task: Task) -> float:
     """Returns the average precision of 100 trees that the banks train together."""
-    scores = together(binary, task, "boost", has_job_file=has_job_file).scores
+    scores = together(binary, task, "boost").scores
     return judged(task.later[task.target].to_numpy(), scores)[0]
 
 
@@ -40,16 +39,15 @@ def main() -> None:
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     if not args.json:
-        print("| table | XGBoost | Quorate, `--train` | Quorate, job file | XGBoost, 64 bins |")
-        print("|---|---|---|---|---|")
+        print("| table | XGBoost | Quorate | XGBoost, 64 bins |")
+        print("|---|---|---|---|")
     for name, make in (TASKS | LARGE_TASKS).items():
         if args.only not in name:
             continue
         task = make(np.random.default_rng(args.seed))
         usual = measure_xgboost(task, 256)
         others = {
-            "joint": measure_quorate(args.binary.resolve(), task, has_job_file=False),
-            "job_file": measure_quorate(args.binary.resolve(), task, has_job_file=True),
+            "joint": measure_quorate(args.binary.resolve(), task),
             "coarse": measure_xgboost(task, 64),
         }
         if args.json:

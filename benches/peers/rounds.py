@@ -19,8 +19,8 @@ from services import Run, Services
 JOB = """title = "small rounds"
 max_parties = 3
 quorum = 3
-collect_seconds = 60
-grace_seconds = 1
+round_timeout_seconds = 60
+straggler_grace_seconds = 1
 [sum]
 dim = 12
 rounds = {rounds}

@@ -25,16 +25,16 @@ HERE = Path(__file__).parent
 PARTIES = 5
 #: Schemes of Quorate, the most values that each is measured with, and its part of the job file.
 SCHEMES = {
-    "quorate-pad": (10**9, "ring = 32\nfrac_bits = 22\nclip = 8.0\n"),
+    "quorate-pad": (10**9, "modulus_bits = 32\nfrac_bits = 22\nclip = 8.0\n"),
     "quorate-pad-64": (10**9, ""),
-    "quorate-rlwe": (10**9, 'scheme = "rlwe"\nring = 32\nfrac_bits = 22\nclip = 8.0\n'),
+    "quorate-rlwe": (10**9, 'scheme = "rlwe"\nmodulus_bits = 32\nfrac_bits = 22\nclip = 8.0\n'),
     "quorate-secagg-plus": (
         10**9,
-        'scheme = "secagg-plus"\nring = 32\nfrac_bits = 22\nclip = 8.0\n',
+        'scheme = "secagg-plus"\nmodulus_bits = 32\nfrac_bits = 22\nclip = 8.0\n',
     ),
-    "quorate-ddh-mcfe": (10**4, 'scheme = "ddh-mcfe"\nring = 32\nfrac_bits = 12\nclip = 8.0\n'),
-    "quorate-elgamal": (10**3, 'scheme = "elgamal"\nring = 32\nfrac_bits = 8\nclip = 8.0\n'),
-    "quorate-paillier": (10**4, 'scheme = "paillier"\nring = 32\nfrac_bits = 20\nclip = 8.0\n'),
+    "quorate-ddh-mcfe": (10**4, 'scheme = "ddh-mcfe"\nmodulus_bits = 32\nfrac_bits = 12\nclip = 8.0\n'),
+    "quorate-elgamal": (10**3, 'scheme = "elgamal"\nmodulus_bits = 32\nfrac_bits = 8\nclip = 8.0\n'),
+    "quorate-paillier": (10**4, 'scheme = "paillier"\nmodulus_bits = 32\nfrac_bits = 20\nclip = 8.0\n'),
 }
 NAMES = {
     "fedavg": "Flower, plain averaging",
@@ -46,7 +46,7 @@ NAMES = {
 }
 JOB = """title = "peers"
 max_parties = {parties}
-collect_seconds = 1800
+round_timeout_seconds = 1800
 {settings}
 [average]
 dim = {dim}

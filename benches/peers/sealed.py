@@ -4,7 +4,7 @@
     sealed.py target/release/quorate quality [--seed 11] [--seeds 3] [--only TEXT] [--json]
     sealed.py target/release/quorate difference [--seed 11] [--json]
 
-`cost` trains exact trees, sealed trees, those of edition 6, and sealed trees over delayed lines.
+`cost` trains exact trees, sealed trees, and sealed trees over delayed lines.
 Each has its defaults and two authorities.
 `quality` divides the average precision by that of XGBoost on the pooled rows, as a mean over seeds.
 `difference` adds one fraud to a table, and ranks all possible rows by one model and by two.
@@ -35,12 +35,12 @@ Figures = Iterator[tuple[str, float]]
 
 
 def train_behind_relay(
-    binary: Path, task: Task, flags: tuple[str, ...], delay_ms: float, edition: int | None = None
+    binary: Path, task: Task, flags: tuple[str, ...], delay_ms: float
 ) -> tuple[Trained, list[int]]:
     """Returns a training, and the bytes that the searcher, the dealer and the aggregator sent."""
     with Relay(delay_ms / 1000) as relay:
         serve = partial(Services, route=relay.route, authority_count=2)
-        trained = together(binary, task, "boost", flags, edition=edition, serve=serve)
+        trained = together(binary, task, "boost", flags, serve=serve)
     searcher, dealer, aggregator = relay.traffic.values()
     # The aggregator's figure includes the few requests that parties send to the authorities.
     return trained, [searcher[1], dealer[1], aggregator[1] + searcher[0] + dealer[0]]
@@ -56,10 +56,6 @@ def measure_cost(binary: Path, rows: int, delay_ms: float) -> Figures:
     sealed, sent = train_behind_relay(binary, task, (), 0)
     yield "sealed, CPU seconds", sealed.cpu
     yield "ratio", sealed.cpu / exact.cpu
-    earlier, sent_earlier = train_behind_relay(binary, task, (), 0, 6)
-    yield "edition 6, CPU seconds", earlier.cpu
-    yield "CPU, sealed to edition 6", sealed.cpu / earlier.cpu
-    yield "bytes, sealed to edition 6", sum(sent) / sum(sent_earlier)
     for role, size in zip(("searcher", "dealer", "aggregator"), sent, strict=True):
         yield f"{role}, MB sent", size / 1e6
     yield "seconds without delay", sealed.seconds

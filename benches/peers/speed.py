@@ -4,7 +4,7 @@
 `alignment` runs until three parties with 284,807 rows each have their common rows, with reading.
 `reasons` explains 10,000 rows with the default trees over 30 columns.
 
-    speed.py target/release/quorate EARLIER/quorate [--only private] [--json]
+    speed.py target/release/quorate [EARLIER/quorate] [--only private] [--json]
 """
 
 from __future__ import annotations
@@ -106,13 +106,13 @@ def main() -> None:
     """Prints one line for each comparison."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("earlier", type=Path)
+    parser.add_argument("earlier", type=Path, nargs="?", help="by default, the same build")
     parser.add_argument("--only", choices=COMPARISONS, action="append")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     for name in args.only or COMPARISONS:
         with tempfile.TemporaryDirectory() as folder:
-            builds = (args.binary.resolve(), args.earlier.resolve())
+            builds = (args.binary.resolve(), (args.earlier or args.binary).resolve())
             this, peer = COMPARISONS[name](*builds, Path(folder))
         found = {
             "work": name,

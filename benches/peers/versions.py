@@ -2,23 +2,17 @@
 
 The builds run alternately. The figures are medians. Counting syncs requires strace.
 
-Without an earlier build, the same build runs in its place, with parties that do not verify totals.
-
-    versions.py target/release/quorate [EARLIER/quorate] [--repeats 5] [--only trees] [--json]
+    versions.py target/release/quorate EARLIER/quorate [--repeats 5] [--only trees] [--json]
 """
 
 from __future__ import annotations
 
 import argparse
 import json
-import select
 import shlex
-import socket
-import socketserver
 import statistics
 import sys
 import tempfile
-import threading
 from collections.abc import Callable
 from pathlib import Path
 
@@ -31,7 +25,7 @@ SMALL_ROUNDS = 300
 MEAN_JOB = """title = "mean"
 max_parties = 5
 quorum = 5
-ring = 32
+modulus_bits = 32
 frac_bits = 22
 clip = 8.0
 [average]
@@ -56,18 +50,14 @@ Workload = Callable[[Services], Run]
 def prepare_rounds(folder: Path) -> Workload:
     """Returns a job in which three parties add up 12 values in each of many rounds."""
     files = rounds.vectors(folder, SMALL_ROUNDS, salt=1)
-    return lambda services: services.run_job(
-        rounds.JOB.format(rounds=SMALL_ROUNDS), files
-    )
+    return lambda services: services.run_job(rounds.JOB.format(rounds=SMALL_ROUNDS), files)
 
 
 def prepare_mean(folder: Path) -> Workload:
     """Returns a job in which five parties average 10^7 values."""
     files = [folder / f"vector-{party}.npy" for party in range(5)]
     for party, file in enumerate(files):
-        np.save(
-            file, np.random.default_rng(party).standard_normal(10**7, dtype=np.float32)
-        )
+        np.save(file, np.random.default_rng(party).standard_normal(10**7, dtype=np.float32))
     return lambda services: services.run_job(MEAN_JOB, files)
 
 
@@ -78,44 +68,12 @@ def prepare_trees(folder: Path) -> Workload:
     for party, file in enumerate(files):
         rows.iloc[party::3].to_csv(file, index=False)
     kind = "{ numeric = { offset = 0.0, scale_log2 = 7 } }"
-    columns = ", ".join(
-        f'{{ name = "{name}", kind = {kind} }}' for name in rows.columns[:-1]
-    )
+    columns = ", ".join(f'{{ name = "{name}", kind = {kind} }}' for name in rows.columns[:-1])
     job = f"{TREES_JOB}columns = [{columns}]\n"
     return lambda services: services.run_job(job, files)
 
 
 WORKLOADS = {"rounds": prepare_rounds, "mean": prepare_mean, "trees": prepare_trees}
-
-
-def without_tags(workload: Workload) -> Workload:
-    """Returns the job with parties to which the authority seems too old for verified totals."""
-
-    def run(services: Services) -> Run:
-        port = int(services.urls["authority"].rpartition(":")[2])
-
-        class HideRoute(socketserver.BaseRequestHandler):
-            def handle(self) -> None:
-                with socket.create_connection(("127.0.0.1", port)) as authority:
-                    peers = {self.request: authority, authority: self.request}
-                    while True:
-                        source = select.select(list(peers), [], [])[0][0]
-                        if not (data := source.recv(1 << 16)):
-                            return
-                        for route in (b"tag-keys", b"encapsulation"):
-                            data = data.replace(b"/" + route, b"/" + route.upper())
-                        peers[source].sendall(data)
-
-        with socketserver.ThreadingTCPServer(("127.0.0.1", 0), HideRoute) as relay:
-            threading.Thread(target=relay.serve_forever, daemon=True).start()
-            services.routes["authority"] = f"http://127.0.0.1:{relay.server_address[1]}"
-            done = workload(services)
-            relay.shutdown()
-        if "cannot verify" not in (services.folder / "bank-0.log").read_text():
-            raise RuntimeError("the parties have verified their totals")
-        return done
-
-    return run
 
 
 def measure_cpu(binary: Path, workload: Workload) -> float:
@@ -132,7 +90,9 @@ def count_syncs(binary: Path, workload: Workload) -> float:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         traced = folder / "traced"
-        strace = f"strace -D -f --seccomp-bpf -e trace=fsync,fdatasync -o {shlex.quote(name)}/calls.$$"
+        strace = (
+            f"strace -D -f --seccomp-bpf -e trace=fsync,fdatasync -o {shlex.quote(name)}/calls.$$"
+        )
         traced.write_text(f'#!/bin/sh\nexec {strace} {shlex.quote(str(binary))} "$@"\n')
         traced.chmod(0o700)
         with Services(traced, folder) as services:
@@ -147,23 +107,20 @@ def main() -> None:
     """Prints one line for each workload and measure."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("earlier", type=Path, nargs="?")
+    parser.add_argument("earlier", type=Path)
     parser.add_argument("--repeats", type=int, default=5)
     parser.add_argument("--only", choices=WORKLOADS, action="append")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
-    builds = {"earlier": (args.earlier or args.binary).resolve(), "this": args.binary.resolve()}
+    builds = {"earlier": args.earlier.resolve(), "this": args.binary.resolve()}
     for name in args.only or WORKLOADS:
         with tempfile.TemporaryDirectory() as folder:
             workload = WORKLOADS[name](Path(folder))
-            baseline = workload if args.earlier else without_tags(workload)
-            jobs = {"earlier": baseline, "this": workload}
-            measures = MEASURES if args.earlier else {"cpu_seconds": measure_cpu}
-            for unit, measure in measures.items():
+            for unit, measure in MEASURES.items():
                 runs: dict[str, list[float]] = {build: [] for build in builds}
                 for _ in range(args.repeats):
                     for build, binary in builds.items():
-                        runs[build].append(measure(binary, jobs[build]))
+                        runs[build].append(measure(binary, workload))
                         print(
                             f"{name}, {build}: {runs[build][-1]:.2f} {unit}",
                             file=sys.stderr,
@@ -177,9 +134,7 @@ def main() -> None:
                 if args.json:
                     print(json.dumps({"workload": name, "measure": unit, **found}))
                 else:
-                    print(
-                        f"{name:7} {unit:12} {earlier:9.2f} {this:9.2f} {this / earlier:6.3f}"
-                    )
+                    print(f"{name:7} {unit:12} {earlier:9.2f} {this:9.2f} {this / earlier:6.3f}")
 
 
 if __name__ == "__main__":

@@ -67,8 +67,11 @@ async fn trained(
     (spec, [data, unseen]): (&TrainSpec, &[Dataset; 2]),
     quorum: u32,
 ) -> anyhow::Result<[f64; 3]> {
-    let job =
-        JobSpec { quorum, grace_seconds: 0.3, ..JobSpec::of_training(name, PARTIES, spec.clone()) };
+    let job = JobSpec {
+        quorum,
+        straggler_grace_seconds: 0.3,
+        ..JobSpec::of_training(name, PARTIES, spec.clone())
+    };
     let http = Transport::new(Duration::from_secs(30))?;
     let job: Hash = loop {
         match http.create_job(aggregator, &job).await {

@@ -53,7 +53,7 @@ impl Several {
     pub(crate) fn spec(number: u32, dim: u32, rounds: u32) -> JobSpec {
         let table = SumTable { dim: dim.into(), rounds, max_abs: 1 << 40 };
         let spec = JobSpec::of_sum(&format!("job {number}"), PARTIES, table);
-        JobSpec { quorum: PARTIES, collect_seconds: 600.0, key_seconds: 600.0, ..spec }
+        JobSpec { quorum: PARTIES, round_timeout_seconds: 600.0, key_seconds: 600.0, ..spec }
     }
 
     /// One such job, from its creation to its checked sums; returns the seconds that its rounds take.

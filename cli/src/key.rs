@@ -44,11 +44,7 @@ enum KeyAction {
         #[arg(long = "authority", value_name = "URL", value_parser = address)]
         authorities: Vec<String>,
         /// How long an unreachable authority is tried again, in seconds.
-        #[arg(
-            long = "retry-timeout",
-            value_name = "SECONDS",
-            default_value_t = 60
-        )]
+        #[arg(long = "retry-timeout", value_name = "SECONDS", default_value_t = 60)]
         patience: u64,
         #[command(flatten)]
         store_args: StoreArgs,

@@ -188,12 +188,7 @@ impl DownloadedLog {
             let service = Name::new(AGGREGATOR_LOG)?;
             return Ok(Self { files, service, checkpoint: None, released: BTreeSet::new() });
         }
-        let note = match note {
-            Err(CallError::Refused { status: 404, .. }) => {
-                note.context("cannot read the log; a service of an earlier version has none")?
-            }
-            _ => note.context("cannot read the log")?,
-        };
+        let note = note.context("cannot read the log")?;
         let checkpoint =
             std::str::from_utf8(&note)?.parse::<CheckpointNote>()?.checkpoint().clone();
         let (_, service) =

@@ -11,7 +11,7 @@
 //! | authority | `GET /v1/jobs/{job}/keys/{label}/leaves`, `/chunks/{i}` | raw |
 //! | authority | `GET /v1/budget` | [`BudgetQuery`] -> list of [`Spent`], JSON |
 //! | aggregator | `GET /v1/aggregator` | [`AggregatorInfo`], JSON |
-//! | aggregator | `POST /v1/jobs` | [`JobFile`] -> 201 [`JobCreated`], JSON |
+//! | aggregator | `POST /v1/jobs` | [`JobSpec`] -> 201 [`JobCreated`], JSON |
 //! | aggregator | `GET /v1/jobs`, oldest first ([`JobsQuery`]), `GET` and `DELETE /v1/jobs/{job}` (which cancels) | [`JobStatus`], JSON |
 //! | aggregator | `DELETE /v1/jobs/{job}/data`, of an ended job | [`JobStatus`], JSON |
 //! | aggregator | `POST /v1/offers` | [`Offer`] -> [`Offered`], JSON |
@@ -20,8 +20,8 @@
 //! | aggregator | `POST /v1/jobs/{job}/parties` | `Message::Join`, `Leave` or `Summed` -> 204 |
 //! | aggregator | `GET /v1/jobs/{job}/tombstones` | postcard list of `Signed<Tombstone>`, of an ended job's last attempt |
 //! | aggregator | `GET /v1/jobs/{job}/view` | [`ViewQuery`] -> postcard [`PartyView`] |
-//! | aggregator | `POST B` = `/v1/jobs/{job}/submissions/{label}/{party}` | [`bulk::Opening`] -> [`bulk::Missing`] |
-//! | aggregator | `PUT B/chunks/{i}`, `GET B/missing`, `POST B/complete` | raw; [`bulk::Missing`]; `Message::Receipt` |
+//! | aggregator | `POST B` = `/v1/jobs/{job}/submissions/{label}/{party}` | [`blob::UploadStart`] -> [`blob::MissingChunks`] |
+//! | aggregator | `PUT B/chunks/{i}`, `GET B/missing`, `POST B/complete` | raw; [`blob::MissingChunks`]; `Message::Receipt` |
 //! | aggregator | `GET B/leaves`, `GET B/chunks/{i}`, once the set is frozen, in threshold jobs | raw |
 //! | aggregator | `POST /v1/jobs/{job}/key-posts` | `Message::KeyPost` -> 204 |
 //! | both | `POST /v1/jobs/{job}/payments` | `Message::Payments` -> `Message::Payments` or 204 |
@@ -33,13 +33,13 @@
 //! A rejection is a [`ProblemBody`]. Job ids, labels and keys are lower-case hex of 32 bytes.
 //!
 //! [`Spent`]: quorate_protocols::policy::Spent
-//! [`bulk::Opening`]: crate::bulk::Opening
-//! [`bulk::Missing`]: crate::bulk::Missing
+//! [`blob::UploadStart`]: crate::blob::UploadStart
+//! [`blob::MissingChunks`]: crate::blob::MissingChunks
 
 pub use quorate_models::job::{
-    BudgetQuery, CreateQuery, EarlierModel, GivenDataSet, JobCompanions, JobFile, JobOutcome,
-    JobSpec, JobStatus, JobsQuery, KeyCatalog, LeftParty, NewerKeys, PrivacyTable, RENAMED_KEYS,
-    ThresholdStatus, ThresholdTable, job_examples,
+    BudgetQuery, CreateQuery, EarlierModel, GivenDataSet, JobCompanions, JobOutcome, JobSchema,
+    JobSpec, JobStatus, JobsQuery, KeyCatalog, LeftParty, PrivacyTable, ThresholdStatus,
+    ThresholdTable, job_examples, name_job_key,
 };
 pub use quorate_models::learn::held_out::{CalibrationBin, Evaluation};
 pub use quorate_protocols::json::{Hex32, JobRequest, MAX_JSON_BYTES, from_json};
@@ -48,4 +48,5 @@ pub use quorate_protocols::workload::{
     AverageSpec as AverageTable, BayesTable, SumSpec as SumTable, TrainSpec as TrainTable,
     TreeTable, WorkloadKind,
 };
+#[doc(hidden)]
 pub use quorate_runtime::api::*;

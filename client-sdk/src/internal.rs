@@ -22,15 +22,13 @@ pub use quorate_models::internal::{
 pub use quorate_models::internal::{
     Expectations, ScoredTable, ScoringInput, count_alerts, rank_columns, read_all_rows,
 };
+pub use quorate_models::internal::{GROWING_BATCHES_EDITION, Job};
 pub use quorate_models::internal::{Gain, GainFigures, PairedScores, Trial, TrialBank, Verdict};
 pub use quorate_models::internal::{
     InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
     infer_schema_file,
 };
 pub use quorate_models::internal::{InputCheck, KeyRule, MergedKeys, RowScores, identify};
-pub use quorate_models::internal::{
-    Job, JobDraft, LAST_VERTICAL_EDITION, Services, to_request, to_sparse_request,
-};
 pub use quorate_models::internal::{JoinedModel, JoinedScore, hide_people};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{

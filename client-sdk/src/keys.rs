@@ -7,7 +7,7 @@
 //! after the last has confirmed, so it may be interrupted anywhere and asked for again.
 //!
 //! A party sends an [encapsulation](quorate_protocols::round::encapsulation) with each new certificate, and stores the authority's
-//! encapsulation key behind it. Earlier versions cannot read such a record, so they stop instead of spoiling sums with suite 1.
+//! encapsulation key behind it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,9 +24,7 @@ use quorate_runtime::internal::joining::{self, PIN};
 use quorate_runtime::internal::{PositionCounter, skip_lost_positions};
 use serde::{Deserialize, Serialize};
 
-use crate::api::{
-    AcceptedSubmissions, AggregatorInfo, AuthorityInfo, MAX_JSON_BYTES, ServiceAnswer, from_json,
-};
+use crate::api::{AggregatorInfo, AuthorityInfo, MAX_JSON_BYTES, from_json};
 use crate::caller::Subject;
 use crate::identity::{StoredIdentity, load_or_create_identity};
 use crate::invitations::ServiceKind;
@@ -118,17 +116,7 @@ pub async fn meet_authority(
     http: &Transport,
     url: &str,
 ) -> Result<(PinnedAuthority, Option<u64>), PartyError> {
-    let (authority, now_ms, _) = meet_and_ask(store, http, url).await?;
-    Ok((authority, now_ms))
-}
-
-/// As [`meet_authority`], with what submissions the authority accepts.
-pub(crate) async fn meet_and_ask(
-    store: &Store,
-    http: &Transport,
-    url: &str,
-) -> Result<(PinnedAuthority, Option<u64>, AcceptedSubmissions), PartyError> {
-    let (authority, now_ms, accepts) = answer_of_authority(http, url).await?;
+    let (authority, now_ms) = ask_authority(http, url).await?;
     let key = &authority.key;
     if joining::list_retired(store).await?.contains_key(&key.name) {
         return Err(PartyError::Config(format!(
@@ -151,7 +139,7 @@ pub(crate) async fn meet_and_ask(
     pin(store, &format!("url {}", authority.url), encode(&key.name)).await?;
     // Not before: a token for the key that it shows would else go to whoever shows it.
     http.connections().meet(&authority.url, key.verify, now_ms);
-    Ok((authority, now_ms, accepts))
+    Ok((authority, now_ms))
 }
 
 fn authority_pin(name: &Name) -> String {
@@ -163,21 +151,12 @@ pub(crate) async fn ask_authority(
     http: &Transport,
     url: &str,
 ) -> Result<(PinnedAuthority, Option<u64>), PartyError> {
-    let (authority, now_ms, _) = answer_of_authority(http, url).await?;
-    Ok((authority, now_ms))
-}
-
-async fn answer_of_authority(
-    http: &Transport,
-    url: &str,
-) -> Result<(PinnedAuthority, Option<u64>, AcceptedSubmissions), PartyError> {
     let url = url.trim_end_matches('/').to_owned();
     let peer = format!("the authority at {url}");
     let ask = Ask::get(format!("{url}/v1/authority"));
     let answer = http.insist(&peer, &ask, MAX_JSON_BYTES).await?;
-    let ServiceAnswer { info, accepts }: ServiceAnswer<AuthorityInfo> =
-        from_json(&answer).map_err(|e| CallError::bad_answer(&peer, &e))?;
-    Ok((PinnedAuthority { url, key: info.key(), tenant: info.tenant }, info.now_ms, accepts))
+    let info: AuthorityInfo = from_json(&answer).map_err(|e| CallError::bad_answer(&peer, &e))?;
+    Ok((PinnedAuthority { url, key: info.key(), tenant: info.tenant }, info.now_ms))
 }
 
 /// The successions of an authority's keys, oldest first.
@@ -187,12 +166,8 @@ pub(crate) async fn successions(
 ) -> Result<Vec<SignedSuccession>, PartyError> {
     let peer = format!("authority {}", authority.key.name);
     let ask = Ask::get(format!("{}/v1/authority/successions", authority.url));
-    match http.insist(&peer, &ask, MAX_JSON_BYTES).await {
-        Ok(answer) => Ok(decode(&answer).map_err(|e| CallError::bad_answer(&peer, &e))?),
-        // An authority of an earlier version has none.
-        Err(CallError::Refused { status: 404, .. }) => Ok(Vec::new()),
-        Err(error) => Err(error.into()),
-    }
+    let answer = http.insist(&peer, &ask, MAX_JSON_BYTES).await?;
+    Ok(decode(&answer).map_err(|e| CallError::bad_answer(&peer, &e))?)
 }
 
 /// The writes by which an authority's new keys take the old ones' place. The certificate by the old ones
@@ -297,30 +272,17 @@ fn read_certificate(
     Ok((signed, (!key.is_empty()).then(|| EncapsulationKey(key.to_vec()))))
 }
 
-/// Returns an authority's encapsulation key, or `None` from an earlier version.
-///
-/// # Errors
-/// [`PartyError::Config`] instead of `None`, if the party `was_hybrid` with this authority.
+/// Returns an authority's encapsulation key.
 async fn fetch_encapsulation_key(
     http: &Transport,
     authority: &PinnedAuthority,
-    was_hybrid: bool,
-) -> Result<Option<EncapsulationKey>, PartyError> {
+) -> Result<EncapsulationKey, PartyError> {
     let peer = format!("authority {}", authority.key.name);
     let ask = Ask::get(format!("{}/v1/authority/encapsulation-key", authority.url));
-    let answer = match http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
-        Err(CallError::Refused { status: 404, .. }) if was_hybrid => {
-            return Err(PartyError::Config(format!(
-                "{peer} no longer offers hybrid keys, and a party never goes back to X25519 alone; ask its operator to \
-                 upgrade it again"
-            )));
-        }
-        Err(CallError::Refused { status: 404, .. }) => return Ok(None),
-        answer => answer?,
-    };
+    let answer = http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await?;
     let key = decode::<Signed<EncapsulationKey>>(&answer)
         .and_then(|signed| signed.verify(&authority.key.verify));
-    Ok(Some(EncapsulationKey::clone(&*key.map_err(|e| CallError::bad_answer(&peer, &e))?)))
+    Ok(EncapsulationKey::clone(&*key.map_err(|e| CallError::bad_answer(&peer, &e))?))
 }
 
 /// Rejects an X25519 key that another authority has or had. That key selects the hybrid secret, so one authority could otherwise
@@ -351,23 +313,19 @@ pub(crate) async fn keep_hybrid_certificate(
 ) -> Result<Batch, PartyError> {
     let name = &authority.key.name;
     let known = store.get_record(CERTIFICATE, name.as_str()).await?;
-    let (known, was_hybrid) = match known.as_deref().map(read_certificate).transpose()? {
-        Some((known, key)) => (Some(known), key.is_some()),
-        None => (None, false),
-    };
+    let known = known.as_deref().map(read_certificate).transpose()?.map(|(known, _)| known);
     // Running jobs may use these keys, so their suite stays.
     if known.as_ref() == Some(signed) {
         return Ok(Batch::new());
     }
     check_own_exchange_key(store, &authority.key).await?;
     let mut record = encode(signed);
-    if let Some(key) = fetch_encapsulation_key(http, authority, was_hybrid).await? {
-        let own = (&*keys.identity, &signed.peek()?.entry);
-        let body = encode(&Encapsulation::make(own, authority.key.exchange, &key)?);
-        let ask = Ask::post(format!("{}/v1/encapsulations", authority.url), body);
-        http.insist(&format!("authority {name}"), &ask, MAX_CERTIFICATE_BYTES).await?;
-        record.extend(key.0);
-    }
+    let key = fetch_encapsulation_key(http, authority).await?;
+    let own = (&*keys.identity, &signed.peek()?.entry);
+    let body = encode(&Encapsulation::make(own, authority.key.exchange, &key)?);
+    let ask = Ask::post(format!("{}/v1/encapsulations", authority.url), body);
+    http.insist(&format!("authority {name}"), &ask, MAX_CERTIFICATE_BYTES).await?;
+    record.extend(key.0);
     Ok(Batch::new().put_record(CERTIFICATE, name.as_str(), record))
 }
 
@@ -440,26 +398,17 @@ pub async fn meet_aggregator(
     http: &Transport,
     url: &str,
 ) -> Result<AggregatorInfo, PartyError> {
-    Ok(meet_and_ask_aggregator(store, http, url).await?.info)
-}
-
-/// As [`meet_aggregator`], with what submissions the aggregator accepts.
-pub(crate) async fn meet_and_ask_aggregator(
-    store: &Store,
-    http: &Transport,
-    url: &str,
-) -> Result<ServiceAnswer<AggregatorInfo>, PartyError> {
     let answer = ask_aggregator(http, url).await?;
-    pin(store, "aggregator", answer.info.verify.0.to_vec()).await?;
-    http.connections().meet(url, answer.info.verify.into(), answer.info.now_ms);
+    pin(store, "aggregator", answer.verify.0.to_vec()).await?;
+    http.connections().meet(url, answer.verify.into(), answer.now_ms);
     Ok(answer)
 }
 
-/// Asks the aggregator who it is and what submissions it accepts.
+/// Asks the aggregator who it is.
 pub(crate) async fn ask_aggregator(
     http: &Transport,
     url: &str,
-) -> Result<ServiceAnswer<AggregatorInfo>, PartyError> {
+) -> Result<AggregatorInfo, PartyError> {
     let peer = format!("the aggregator at {url}");
     let ask = Ask::get(format!("{url}/v1/aggregator"));
     let answer = http.insist(&peer, &ask, MAX_JSON_BYTES).await?;
@@ -468,7 +417,7 @@ pub(crate) async fn ask_aggregator(
 
 /// The signature key that an aggregator shows.
 pub(crate) async fn aggregator_key(http: &Transport, url: &str) -> Result<VerifyKey, PartyError> {
-    Ok(ask_aggregator(http, url).await?.info.verify.into())
+    Ok(ask_aggregator(http, url).await?.verify.into())
 }
 
 /// Addresses of all authorities at which this store is enrolled: those in its list, and otherwise those at which it has met them.
@@ -521,12 +470,7 @@ pub async fn enrol(
         };
         let valid = stored.filter(|(signed, _)| certifies(signed, authority, &entry(name, &keys)));
         let signed = match valid {
-            Some((signed, None)) => signed,
-            Some((signed, Some(_))) => {
-                // An authority that was downgraded would spoil every sum with this party, and name nobody.
-                fetch_encapsulation_key(http, authority, true).await?;
-                signed
-            }
+            Some((signed, _)) => signed,
             None => {
                 let signed = match certify(http, name, authority, &keys, None).await {
                     Err(error @ PartyError::NameTaken { .. }) => {

@@ -85,15 +85,14 @@ impl PositionExchange<'_> {
             false => self.retry_briefly(&peer, &ask).await,
         };
         match answer {
-            // Earlier versions lack the route. An authority that rejects this party releases none of
-            // its sums.
-            Err(CallError::Refused { status: 401 | 403..=405, .. }) => Ok(None),
+            // An authority that rejects this party releases none of its sums.
+            Err(CallError::Refused { status: 401 | 403, .. }) => Ok(None),
             answer => answer.map(Some),
         }
     }
 
     /// Presents the authority's `checkpoints`, and records it if the party's own store is behind.
-    /// Returns whether the authority keeps positions.
+    /// Returns whether the authority admits this party.
     pub(crate) async fn compare(&self, checkpoints: Vec<String>) -> Result<bool, PartyError> {
         let Some(answer) = self.post(self.counter.ask(checkpoints)).await? else {
             return Ok(false);
@@ -111,9 +110,9 @@ impl PositionExchange<'_> {
 
     /// Compares both stores, and then leaves a new position with the authority.
     pub(crate) async fn advance(&self, checkpoints: Vec<String>) -> Result<(), PartyError> {
-        let keeps_positions = self.compare(checkpoints).await?;
+        let is_admitted = self.compare(checkpoints).await?;
         reject_behind(self.counter.store).await?;
-        if keeps_positions {
+        if is_admitted {
             self.post(self.counter.advance().await?).await?;
         }
         Ok(())

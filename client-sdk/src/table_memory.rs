@@ -144,8 +144,6 @@ pub(crate) struct VersionGuard {
     pub(crate) restored_ms: u64,
     /// Whether the job's noise hides a record, together with all earlier jobs on the data set.
     pub(crate) hides_records: bool,
-    /// Whether every authority knows that a small change is no companion.
-    pub(crate) marks_small_changes: bool,
 }
 
 /// A table that a job may count.
@@ -373,12 +371,6 @@ impl TableMemory {
         let earlier = history.load_sketches(&self.store).await?;
         let restored_ms = self.guard.map_or(0, |guard| guard.restored_ms);
         let verdict = history.judge(&earlier, sketches, used, self.seen_alone, restored_ms);
-        if verdict == Verdict::Small && self.guard.is_some_and(|guard| !guard.marks_small_changes) {
-            let why = "the table has a small change, which the others could work out from two results, and an authority is \
-                       too old to hide this among the changes of others. Give the earlier file, wait until 300 rows with a \
-                       label differ, ask for a job with noise, or consent with --seen-alone";
-            return Err(refuse(why.to_owned()).into());
-        }
         Ok((verdict, earlier))
     }
 

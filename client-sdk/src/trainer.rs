@@ -443,15 +443,13 @@ impl CsvTrainer {
             let mut table = self.read(schema, has_noise)?;
             let units = self.own.warn_of_units(&table);
             table.adapt(&self.own.for_table(&table))?;
-            let mut copied = None;
             if let Some(memory) = &self.memory {
-                (table, copied) = memory.finish_with_copy(table)?;
+                memory.check_against_copy(&table)?;
             }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             let fitted = FittedBlocks::of_job(&table, job, self.party.as_str())?;
             let notes = table.notes().iter().chain(&units).chain(&doubts).map(Remark::warning);
             let mut remarks: Vec<Remark> = notes.chain(fitted.remarks).collect();
-            remarks.extend(copied.map(Remark::warning));
             (self.losses, self.unread_column) = (fitted.losses, fitted.unread_column);
             let (unknown, all) = fitted.unknown_classes;
             let why =

@@ -7,18 +7,24 @@
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::indexing_slicing))]
 
+#[doc(hidden)]
 pub mod baseline;
+#[doc(hidden)]
 pub mod bound;
+#[doc(hidden)]
 pub mod dlog;
+#[doc(hidden)]
 pub mod dp;
 pub mod fe;
+#[doc(hidden)]
 pub mod fixed;
 #[doc(hidden)]
 pub mod kem;
 pub mod keys;
+#[doc(hidden)]
 pub mod masking;
 pub mod merkle;
-pub mod oprf;
+#[doc(hidden)]
 pub mod psi;
 pub mod schemes;
 #[doc(hidden)]

@@ -2,9 +2,8 @@
 //! in any release.
 
 pub use crate::invented_banks::{InventedTable, invent_tables};
-pub use crate::job::draft::JobDraft;
 pub use crate::job::payments::{PaymentsRequest, plan_payments, plan_scoring};
-pub use crate::job::resolve::{LAST_VERTICAL_EDITION, Services};
+pub use crate::job::resolve::GROWING_BATCHES_EDITION;
 pub use crate::job::resolved::Job;
 pub use crate::job::trees_draft::TreesDraft;
 pub use crate::judge::adapt::{
@@ -22,7 +21,6 @@ pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::presets::use_clipped_steps;
 pub use crate::learn::reasons::rank_columns;
 pub use crate::learn::shard_answers::answer_request;
-pub use crate::legacy::request::{to_request, to_sparse_request};
 pub use crate::payments::account_rows::CellRule;
 pub use crate::payments::file::{PaymentFile, PaymentScore, count_unscored, pair_scores};
 pub use crate::payments::kept_model::{PaymentRating, PaymentsModel, spread_classes};

@@ -19,6 +19,7 @@
 
 mod cores;
 mod draw;
+mod encoding;
 mod error;
 mod export;
 #[doc(hidden)]
@@ -27,7 +28,6 @@ mod invented_banks;
 pub mod job;
 mod judge;
 pub mod learn;
-mod legacy;
 pub mod numbers;
 mod packed_model;
 pub mod payments;

@@ -6,9 +6,9 @@ use utoipa::{IntoParams, ToSchema};
 
 #[cfg(feature = "mutants")]
 pub use crate::checks::internal::disable_check;
-pub use crate::legacy::budget_limit::BudgetLimit;
-pub use crate::legacy::kept_forest::{ForestId, PaymentsKind};
-pub use crate::legacy::note::NoteFields;
+pub use crate::encoding::budget_limit::BudgetLimit;
+pub use crate::encoding::kept_forest::{ForestId, PaymentsKind};
+pub use crate::encoding::note::NoteFields;
 pub use crate::position::{PositionAnswer, PositionQuery, StorePosition};
 pub use crate::pv4fad::bank::counts::count_in_clear;
 pub use crate::pv4fad::charges::{ChargeRequest, VersionCharged};
@@ -30,7 +30,7 @@ pub use crate::workload::boost::kind::TreeKind;
 pub use crate::workload::boost::private_rules::{Portions, RuleRound, RuleSearch, SCORE_LENGTH};
 pub use crate::workload::boost::rules::{
     BLURRED_EDITION, Binning, Growth, LAST_EDITION, NOISY_SUMS_EDITION, PRIVATE_EDITION,
-    RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules, choose_sealed_edition,
+    RETIRED_EDITIONS, RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules,
 };
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, Sign, are_ends, centre_range, find_ends, power_above,
@@ -39,12 +39,6 @@ pub use crate::workload::written_column::{
 
 /// Kind of the records of the results that a party has accepted, by job and round.
 pub const ACCEPTED_RESULT: &str = "result";
-
-/// The header with which a joining party says that it accepts salted model hashes. Earlier aggregators ignore it.
-pub const SALT_HEADER: &str = "quorate-model-salt";
-
-/// The header with which an aggregator says that it names all authorities in threshold jobs and payments trainings.
-pub const ALL_AUTHORITIES_HEADER: &str = "quorate-all-authorities";
 
 /// The aggregator's notice to an authority that a job has ended, whatever its outcome.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

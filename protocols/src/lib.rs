@@ -6,6 +6,7 @@
 pub mod aggregator;
 pub mod checks;
 pub mod continuity;
+mod encoding;
 pub mod enrol;
 pub mod fedv;
 mod horizontal;
@@ -14,7 +15,6 @@ pub mod ids;
 pub mod internal;
 pub mod job;
 pub mod json;
-mod legacy;
 pub mod machine;
 pub mod model;
 pub mod payload;

@@ -11,7 +11,7 @@ use quorate_crypto::keys::Identity;
 use rand_core::CryptoRng;
 use serde::{Deserialize, Serialize};
 
-use crate::legacy::note::NoteFields;
+use crate::encoding::note::NoteFields;
 use crate::policy::Charge;
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;

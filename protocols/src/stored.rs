@@ -8,9 +8,7 @@
 //! | 5 | 0, 5, the machine |
 //! | 6 | 0, 6, the machine |
 //!
-//! Format 5 is format 4 with submission headers that have an extension, and format 6 has further fields. A machine is written in
-//! the earliest format that holds all of it: an earlier program reads it then, which may run on the same store while
-//! aggregators are replaced one after the other, or take the place of a newer one again.
+//! Format 5 is format 4 with submission headers that have an extension, and format 6 has further fields. Only format 6 is written.
 //!
 //! Fields that a machine gained since an earlier format stand at its end, and their first values are encoded
 //! as zeros: `None`, 0, `false`, nothing in a list. So a state of that format is one of this that lacks
@@ -26,14 +24,8 @@ use crate::tlog::entry::LoggedStep;
 use crate::wire::{Verified, decode_own, encode};
 use crate::workload::Purpose;
 
-/// What states begin with that need format 6.
-const NEWEST: [u8; 2] = [0, 6];
-/// What states begin with that need format 5.
-const EXTENDED: [u8; 2] = [0, 5];
-/// What states begin with that need format 4.
-const HEADER: [u8; 2] = [0, 4];
-/// What those of format 3 begin with.
-const EARLIER: [u8; 2] = [0, 2];
+/// What a written state begins with.
+const HEADER: [u8; 2] = [0, 6];
 
 /// Kind of the records of opened models.
 pub const OPENED_MODEL: &str = "opened-model";
@@ -104,11 +96,6 @@ pub trait Stored: Serialize + DeserializeOwned {
     #[doc(hidden)]
     const LOADED_RECORD: Option<&'static str> = None;
 
-    /// Whether the machine holds submission headers with an extension, which programs before format 5 cannot read.
-    fn has_extensions(&self) -> bool {
-        false
-    }
-
     /// Takes out what the driver keeps as records from now on, in the commit of this state.
     ///
     /// A driver that calls this has to [`recall`](Self::recall) what an event is about before the
@@ -130,19 +117,7 @@ pub trait Stored: Serialize + DeserializeOwned {
     /// The machine's stored bytes.
     #[must_use]
     fn to_state(&self) -> Vec<u8> {
-        let mut machine = encode(self);
-        let [third, fifth] =
-            [Self::SINCE_3, Self::SINCE_5].map(|since| machine.len().saturating_sub(since));
-        let has_fields_since = |start: usize| machine.iter().skip(start).any(|byte| *byte != 0);
-        let (is_extended, is_newest) = (self.has_extensions(), has_fields_since(fifth));
-        let (header, len) = match has_fields_since(third) {
-            _ if is_newest => (NEWEST, machine.len()),
-            _ if is_extended => (EXTENDED, fifth),
-            true => (HEADER, fifth),
-            false => (EARLIER, third),
-        };
-        machine.truncate(len);
-        [&header, machine.as_slice()].concat()
+        [&HEADER, encode(self).as_slice()].concat()
     }
 
     /// The machine in `state`, of any format.
@@ -196,7 +171,7 @@ mod tests {
         let second = encode(&("bank-1", [7u32, 300].as_slice(), None::<String>, 5u64));
         let second = Third::from_state(&[&[0, 2], &second[..]].concat()).unwrap();
         assert_eq!(second, Third("bank-1".to_owned(), vec![7, 300], None, 5, Vec::new()));
-        assert_eq!(read.to_state(), [&[0, 2], &encode(&read)[..encode(&read).len() - 1]].concat());
+        assert_eq!(read.to_state(), [&[0, 6], &encode(&read)[..]].concat());
         for news in [vec![], vec![0], vec![7, 0, 0]] {
             let now = Third("bank-1".to_owned(), vec![7, 300], None, 0, news);
             assert_eq!(Third::from_state(&now.to_state()).unwrap(), now);
@@ -204,24 +179,15 @@ mod tests {
     }
 
     #[test]
-    fn fields_since_format_5_make_format_6() {
+    fn states_of_formats_4_and_5_gain_the_fields_of_format_6() {
         #[derive(Debug, PartialEq, Serialize, Deserialize)]
-        struct Newest(String, u64, bool, Vec<u8>);
+        struct Newest(String, bool, Vec<u8>);
         impl Stored for Newest {
-            const SINCE_1: usize = 3;
-            const SINCE_3: usize = 2;
             const SINCE_5: usize = 1;
         }
-        for (flag, news, format) in [
-            (false, Vec::new(), 2),
-            (true, Vec::new(), 4),
-            (false, vec![1], 6),
-            (true, vec![1, 0], 4),
-            (true, vec![1, 2], 6),
-        ] {
-            let machine = Newest("a".to_owned(), 5, flag, news);
-            let state = machine.to_state();
-            assert_eq!((state[1], Newest::from_state(&state).unwrap()), (format, machine));
+        for format in [4, 5] {
+            let state = [&[0, format], &encode(&("a", true))[..]].concat();
+            assert_eq!(Newest::from_state(&state), Ok(Newest("a".to_owned(), true, Vec::new())));
         }
     }
 

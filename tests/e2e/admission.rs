@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use quorate_client::api::JobFile;
+use quorate_client::api::JobSpec;
 use quorate_client::party::{Party, PartyError};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::transport::Transport;
@@ -35,20 +35,19 @@ fn locate(name: &str) -> PathBuf {
 }
 
 fn read(name: &str) -> String {
-    std::fs::read_to_string(locate(name)).unwrap().replace("format = 2\n", "")
+    std::fs::read_to_string(locate(name)).unwrap()
 }
 
-/// Returns the name and the text of each job file, in both formats.
+/// Returns the name and the text of each job file.
 fn list_jobs() -> Vec<(String, String)> {
     let files = locate("files").read_dir().unwrap();
     let names = files.map(|entry| entry.unwrap().file_name().display().to_string());
+    // Those are more of the same.
+    let names = names.filter(|name| !name.starts_with("alike-"));
     let mut files = Vec::from_iter(names.map(|name| (read(&format!("files/{name}")), name)));
     let (trees, histogram) = (read("files/boost.toml"), read("files/histogram-exact.toml"));
-    for edition in [5, 6, 7] {
-        let noise = if edition == 7 { "privacy = { data_set = 'd', epsilon = 4.0 }\n" } else { "" };
-        let keys = trees.replace("[boost]", &format!("{noise}[boost]\nedition = {edition}"));
-        files.push((keys, format!("edition {edition}")));
-    }
+    let private = "privacy = { data_set = 'd', epsilon = 4.0 }\n[boost]\nedition = 7";
+    files.push((trees.replace("[boost]", private), "edition 7".to_owned()));
     let weak = read("files/histogram.toml").replace("epsilon = 1.0", "epsilon = 20.0");
     let pair = histogram.lines().filter(|line| !line.starts_with(['m', 'q']));
     let pair = format!("max_parties = 2\nquorum = 2\n{}", Vec::from_iter(pair).join("\n"));
@@ -56,7 +55,6 @@ fn list_jobs() -> Vec<(String, String)> {
     let mut jobs = Vec::new();
     for (keys, name) in files {
         let keys = keys.replace("\"bank05\"", &format!("{PARTY:?}"));
-        jobs.push((format!("{name}, format 2"), format!("format = 2\n{keys}")));
         jobs.push((name, keys));
     }
     jobs.sort();
@@ -112,7 +110,7 @@ async fn a_party_gives_the_recorded_answers() -> Result<()> {
         let (http, url) = (Transport::new(PATIENCE)?, world.aggregator.url());
         let (party, mut jobs) = (world.party(PARTY).await?, Vec::new());
         for (name, keys) in std::mem::take(&mut left) {
-            match http.create_job(&url, &JobFile::read(&keys)?).await {
+            match http.create_job(&url, &JobSpec::read(&keys)?).await {
                 Ok(job) => jobs.push((name, party.manifest(job).await?)),
                 Err(_) => left.push((name, keys)),
             }

@@ -1,7 +1,6 @@
-//! The alignment of a vertical job's rows through real services: with kills, changed tables, and roles of an earlier version.
+//! The alignment of a vertical job's rows through real services: with kills, changed tables and false queries.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -116,7 +115,7 @@ fn a_partner_answers_in_two_attempts_only() -> Result<()> {
         let world = Deployment::start().await?;
         let workload = Workload::Vertical(spec(1, LabelPrivacy::Visible));
         let job = JobSpec {
-            collect_seconds: 5.0,
+            round_timeout_seconds: 5.0,
             max_attempts: 4,
             ..JobSpec::of_workload("vertical", 3, workload)
         };
@@ -137,28 +136,6 @@ fn a_partner_answers_in_two_attempts_only() -> Result<()> {
         assert_eq!(world.count("rows.aligned").await?, 0);
         Ok(())
     })
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_party_that_has_answered_refuses_the_earlier_method() -> Result<()> {
-    static HAS_ANSWERED: AtomicBool = AtomicBool::new(false);
-    let world = Deployment::start().await?;
-    let job = create(&world, spec(1, LabelPrivacy::Visible)).await?;
-    let _partners = [start(&world, job, 1).await?, start(&world, job, 2).await?];
-    let (proxy, _) = altered(world.aggregator.addr(), |bytes| {
-        stall(bytes, b"/vertical/common");
-        if HAS_ANSWERED.load(Ordering::SeqCst) {
-            hide_transfer(bytes);
-        }
-    })
-    .await?;
-    let holder = start_behind(&world, job, 0, &proxy).await?;
-    wait_for_uploads(&world, job, STAGES[4]).await?;
-    kill(holder).await;
-    HAS_ANSWERED.store(true, Ordering::SeqCst);
-    let again = start_behind(&world, job, 0, &proxy).await?.await?.err().context("no refusal")?;
-    ensure!(again.to_string().contains("asks for the earlier method"), "{again}");
-    Ok(())
 }
 
 /// Keeps a download from ending its request. A refusal would make the party leave the job.
@@ -212,14 +189,6 @@ async fn a_partner_stores_that_a_query_has_failed_its_check() -> Result<()> {
     Ok(())
 }
 
-/// Makes the aggregator answer as one that lacks the route of the transfer. So its party offers nothing, like an earlier one.
-fn hide_transfer(bytes: &mut [u8]) {
-    const ROUTE: &[u8] = b"/vertical/transfer?";
-    if let Some(at) = bytes.windows(ROUTE.len()).position(|window| window == ROUTE) {
-        bytes[at + 1] = b'x';
-    }
-}
-
 /// Starts a party that reaches the aggregator through a `proxy`.
 async fn start_behind(
     world: &Deployment,
@@ -231,17 +200,4 @@ async fn start_behind(
     proxy.clone_into(&mut config.aggregator);
     let (party, table) = (world.connect(config).await?, Table::parse(text(party)?.as_bytes())?);
     Ok(tokio::spawn(async move { party.run_vertical(job, table).await }))
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn one_party_without_an_offer_makes_all_align_through_the_authorities() -> Result<()> {
-    let (world, spec) = (Deployment::start().await?, spec(1, LabelPrivacy::Visible));
-    let job = create(&world, spec.clone()).await?;
-    let (proxy, _) = altered(world.aggregator.addr(), hide_transfer).await?;
-    let earlier = start_behind(&world, job, 2, &proxy).await?;
-    let running =
-        vec![(0, start(&world, job, 0).await?), (1, start(&world, job, 1).await?), (2, earlier)];
-    check(&spec, &end(running).await?)?;
-    assert_eq!(read_answers(&world, "bureau").await?, None);
-    Ok(())
 }

@@ -8,7 +8,7 @@ use quorate_client::api::{AverageTable, JobSpec};
 use quorate_client::party::{Party, PartyError, Rounds};
 use quorate_client::store::{Batch, Store, StoreError, StoreKey, StoreOptions, folder};
 use quorate_crypto::merkle::{Hash, leaf_hash};
-use quorate_protocols::internal::{JobEnded, SALT_HEADER};
+use quorate_protocols::internal::JobEnded;
 use quorate_protocols::wire::{Signed, encode};
 
 use crate::harness::{
@@ -16,7 +16,7 @@ use crate::harness::{
     vector,
 };
 use crate::hostile::RawParty;
-use crate::sight::{altered, bytes_under, holds};
+use crate::sight::{bytes_under, holds};
 use crate::threshold::elgamal;
 
 async fn list_keys(store: &Path, kind: &str) -> Result<BTreeSet<String>> {
@@ -63,7 +63,7 @@ async fn average(banks: &mut [Rounds]) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_authority_sees_only_salted_model_hashes_until_an_old_party_joins() -> Result<()> {
+async fn an_authority_sees_only_salted_model_hashes() -> Result<()> {
     let mut world = Deployment::one(None).await?;
     let job = JobSpec::of_average("means", 3, AverageTable { dim: 1, rounds: 6, max_rows: 100 });
     let job = world.create(&job).await?;
@@ -86,23 +86,6 @@ async fn an_authority_sees_only_salted_model_hashes_until_an_old_party_joins() -
     };
     // The first model follows from the manifest.
     assert_eq!(count_plain().await?, (1, 3));
-
-    // Without its header, a party looks like one of an earlier version.
-    let rename_header = |bytes: &mut [u8]| {
-        let header = SALT_HEADER.as_bytes();
-        if let Some(start) = bytes.windows(header.len()).position(|window| window == header) {
-            bytes[start] = b'x';
-        }
-    };
-    let mut config = world.config("c")?;
-    config.aggregator = altered(world.aggregator.addr(), rename_header).await?.0;
-    banks.pop();
-    banks.push(world.connect(config).await?.rounds(job).await?);
-    for _ in 3..6 {
-        average(&mut banks).await?;
-    }
-    // Round 3 was open before the old party joined.
-    assert_eq!(count_plain().await?, (3, 6));
     Ok(())
 }
 

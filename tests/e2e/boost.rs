@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::boost::Booster;
 use quorate_client::learn::data::{Dataset, Table};
@@ -154,18 +154,64 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
     Ok(())
 }
 
-/// Without `format = 2`, a logistic regression chooses its validation rows by position, so sums over a reordered file would reveal
-/// single rows.
+/// Sees each training as a manifest whose validation rows follow from their positions, which a dishonest aggregator can write.
+struct PositionalTrainer(CsvTrainer);
+
+impl LocalTraining for PositionalTrainer {
+    fn contribution(
+        &mut self,
+        job: &Manifest,
+        round: u32,
+        state: &ModelState,
+    ) -> Result<Contribution> {
+        let mut job = job.clone();
+        let Workload::Train(train) = &mut job.workload else { bail!("the job does not train") };
+        train.seed = 1;
+        self.0.contribution(&job, round, state)
+    }
+
+    fn remember(&mut self, memory: TableMemory) {
+        self.0.remember(memory);
+    }
+}
+
+/// Sums over a reordered file would then reveal single rows.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reordered_file_is_a_change_if_its_order_matters() -> Result<()> {
     let world = Deployment::one(None).await?;
     let dir = tempfile::tempdir()?;
     let files = tables(dir.path())?;
-    let spec = JobSpec { held_out: Some(0.3), ..training(1, 1.0)? };
+    let spec = JobSpec { validation_fraction: Some(0.3), ..training(1, 1.0)? };
+    let train_by_position = async || {
+        let (job, mut running) = (world.create(&spec).await?, Vec::new());
+        for (party, file) in PARTIES.iter().zip(&files) {
+            let trainer = PositionalTrainer(CsvTrainer::new(name(party), file));
+            let party = world.party(party).await?;
+            running.push(tokio::spawn(async move { party.run(job, trainer).await }));
+        }
+        ended(running).await
+    };
+    train_by_position().await?;
+    reverse_rows(&files[0])?;
+    ensure!(
+        train_by_position()
+            .await
+            .is_err_and(|error| error.to_string().contains("table has changed"))
+    );
+    Ok(())
+}
+
+/// Validation rows follow from their values, so sums over a reordered file are the same.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reordered_file_is_no_change() -> Result<()> {
+    let world = Deployment::one(None).await?;
+    let dir = tempfile::tempdir()?;
+    let files = tables(dir.path())?;
+    let spec = JobSpec { validation_fraction: Some(0.3), ..training(1, 1.0)? };
     ended(train(&world, world.create(&spec).await?, &files).await?).await?;
     reverse_rows(&files[0])?;
-    let stopped = ended(train(&world, world.create(&spec).await?, &files).await?).await;
-    ensure!(stopped.is_err_and(|error| error.to_string().contains("table has changed")));
+    let (outcome, ..) = ended(train(&world, world.create(&spec).await?, &files).await?).await?;
+    assert_eq!(outcome, Outcome::Done);
     Ok(())
 }
 
@@ -199,24 +245,16 @@ fn read(spec: &BoostSpec, table: &Table) -> Result<Dataset> {
     Ok(Dataset::new(table, &spec.schema, &rows)?)
 }
 
-/// An authority of an earlier version is asked step by step.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_comes_at_once_or_step_by_step() -> Result<()> {
-    let hidden = |bytes: &mut [u8]| {
-        let at = bytes.windows(10).position(|window| window == b"/releases ");
-        at.into_iter().for_each(|at| bytes[at + 1] = b'x');
-    };
-    for (alter, at_once) in [((|_| {}) as fn(&mut [u8]), true), (hidden, false)] {
-        let (world, tape) = Deployment::one_behind(alter).await?;
-        let job = world.create(&spec(3, 3, 100, 2)).await?;
-        let mut running = Vec::new();
-        for party in PARTIES {
-            running.push(world.sum(party, job, 100, |_| Ok(())).await?);
-        }
-        check_exact(&all_equal(running).await?, 2, 100, 3)?;
-        let asked = holds(&tape.lock().unwrap(), b"/promises ");
-        ensure!(asked != at_once, "asked for a promise alone: {asked}");
+async fn the_key_of_one_authority_comes_in_one_request() -> Result<()> {
+    let (world, tape) = Deployment::one_behind(|_| {}).await?;
+    let job = world.create(&spec(3, 3, 100, 2)).await?;
+    let mut running = Vec::new();
+    for party in PARTIES {
+        running.push(world.sum(party, job, 100, |_| Ok(())).await?);
     }
+    check_exact(&all_equal(running).await?, 2, 100, 3)?;
+    ensure!(!holds(&tape.lock().unwrap(), b"/promises "), "asked for a promise alone");
     Ok(())
 }
 

@@ -53,7 +53,7 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
     // The clip is so small that every honest change lies exactly on it.
     let robust = Some(Robust { clip: 0.0625, groups: 1, by: RobustBy::Legato });
     let spec = JobSpec { robust, max_parties: 7, quorum: 4, ..training(3, 1.0)? };
-    let job = world.create(&spec.with_proved_bound()?).await?;
+    let job = world.create(&JobSpec { prove_bound: Some(true), ..spec }).await?;
     let mut running = Vec::new();
     // The liar is the last to start. Its two companions, p1 and p2, rest from its exclusion on.
     for party in (0..7).rev() {
@@ -100,7 +100,7 @@ fn noised_sums(dim: u64) -> Result<JobSpec> {
         data_set: name("rows"),
     };
     let sums = JobSpec { privacy: Some(privacy), ..spec(2, 2, dim, 1) };
-    Ok(sums.with_proved_bound()?)
+    Ok(JobSpec { prove_bound: Some(true), ..sums })
 }
 
 #[tokio::test(flavor = "multi_thread")]

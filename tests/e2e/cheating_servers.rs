@@ -207,16 +207,9 @@ async fn a_failed_check_ends_the_job_and_is_logged_at_all_servers() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_party_that_requires_verification_takes_only_checked_trees() -> Result<()> {
-    let mut world = World::start().await?;
+async fn a_party_that_requires_verification_takes_sealed_trees() -> Result<()> {
+    let world = World::start().await?;
     world.banks.iter().for_each(|(party, _)| party.require_verified(true));
     assert!(world.train(None).await?.models.iter().all(Option::is_some));
-    let Workload::Boost(trees) = &mut world.workload else { unreachable!() };
-    trees.edition = 5;
-    let job =
-        world.services.create(&JobSpec::of_workload("old", 3, world.workload.clone())).await?;
-    let (party, file) = &world.banks[0];
-    let refused = party.run(job, CsvTrainer::new(name(BANKS[0]), file)).await.err();
-    assert!(refused.is_some_and(|why| why.to_string().contains("do not check each other")));
     Ok(())
 }

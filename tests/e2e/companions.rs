@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::CsvTrainer;
-use quorate_client::api::{JobFile, JobOutcome, JobSpec, JobStatus};
+use quorate_client::api::{JobOutcome, JobSpec, JobStatus};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats;
 use quorate_client::party::{DataSource, Finished, PartyData, PartyError, PartyEvent};
@@ -14,8 +14,8 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{
-    BayesSpec, BoostSpec, Column, ColumnKind, DEFAULT_CODE, EvaluateSpec, Schema, ScoredModel,
-    StatsSpec, Workload,
+    BayesSpec, Column, ColumnKind, DEFAULT_CODE, EvaluateSpec, Schema, ScoredModel, StatsSpec,
+    Workload,
 };
 
 use crate::clock::{run_alone, skip};
@@ -122,7 +122,7 @@ impl Consortium {
     /// Creates a job of statistics with `prove_bound`.
     async fn create_proved_job(&self, parties: u32, quorum: u32) -> Result<Hash> {
         let job = JobSpec::of_workload("proved", parties, Workload::Stats(self.spec.clone()));
-        self.world.create(&JobSpec { quorum, ..job }.with_proved_bound()?).await
+        self.world.create(&JobSpec { quorum, prove_bound: Some(true), ..job }).await
     }
 
     /// Runs some banks in an existing job until it ends.
@@ -216,7 +216,7 @@ impl Consortium {
         let job = format!(
             "title = 'h'\nmax_parties = 3\nquorum = 3\n[histogram]\ncolumn = 'amount'\nedges = [{edge}]\n{privacy}"
         );
-        let job = self.world.create(&JobFile::read(&job)?.into_spec()?).await?;
+        let job = self.world.create(&JobSpec::read(&job)?).await?;
         Ok((job, self.take_part(job, &THREE, &[]).await?))
     }
 
@@ -243,7 +243,7 @@ async fn a_change_of_scheme_evades_neither_companions_nor_a_budget() -> Result<(
                     Deployment::of(&[Default::default(), Default::default()], Some(3.0), true)
                         .await?;
             }
-            let job = banks.world.create(&JobFile::read(&job)?.into_spec()?).await?;
+            let job = banks.world.create(&JobSpec::read(&job)?).await?;
             banks.take_part(job, parties, &[]).await?;
             anyhow::Ok(match banks.world.status(job).await?.outcome {
                 Some(JobOutcome::Failed { code, .. }) => code,
@@ -453,7 +453,7 @@ async fn the_classes_of_a_job_with_noise_do_not_decide_whose_table_has_changed()
     let job = "title = 'n'\nmax_parties = 3\nquorum = 3\n[privacy]\ndata_set = 'd'\nepsilon = 9.0\nnoise_multiplier = 5.0\n\
         [bayes.schema]\ntarget = 'amount'\nclasses = ['1500', '1501']\ncolumns = [{ name = 'region', kind.category.levels = ['east'] }]";
     for month in 1..3 {
-        let job = banks.world.create(&JobFile::read(job)?.into_spec()?).await?;
+        let job = banks.world.create(&JobSpec::read(job)?).await?;
         ensure!(is_done(&banks.take_part(job, &THREE, &[]).await?));
         banks.grow(&[0, 1, 2], month, 400);
         banks.tables[0].push((1500, "east", "yes"));
@@ -592,69 +592,6 @@ async fn an_agreed_erasure_from_an_earlier_table_stops_nobody() -> Result<()> {
 
     banks.counts(&THREE, &[0]).await?;
     banks.counts(&THREE, &[]).await
-}
-
-/// Returns the error with which bank 0 rejects this job, while the aggregator claims to be old.
-async fn reject_old_aggregator(banks: &Consortium, spec: &JobSpec) -> Result<String> {
-    let claim_old = |bytes: &mut [u8]| {
-        let current = br#""submit_header":3"#;
-        if let Some(at) = bytes.windows(current.len()).position(|window| window == current) {
-            bytes[at + current.len() - 1] = b'1';
-        }
-    };
-    let (url, _) = crate::sight::altered(banks.world.aggregator.addr(), claim_old).await?;
-    let mut config = banks.world.config("bank-0")?;
-    config.aggregator = url;
-    let party = banks.world.connect(config).await?;
-    let job = banks.world.create(spec).await?;
-    let brought = party.bring(job, DataSource::from(TableOrigin::File(banks.file(0)?))).await;
-    Ok(brought.err().context("the party takes part")?.to_string())
-}
-
-/// The aggregator reports its own version, so a party that has used the differencing guard must not drop it on that word.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_party_rejects_an_aggregator_that_turns_old() -> Result<()> {
-    let banks = Consortium::of(3).await?;
-    banks.job("first", &[0, 1, 2], 3, &[]).await?;
-    let spec = JobSpec::of_workload("second", 3, Workload::Stats(banks.spec.clone()));
-    let error = reject_old_aggregator(&banks, &spec).await?;
-    ensure!(error.contains("reports an older version"), "{error}");
-    Ok(())
-}
-
-/// No old aggregator knows the proof, so even a party without earlier jobs can tell that the claim is false.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_a_proved_bound() -> Result<()> {
-    let banks = Consortium::of(3).await?;
-    let spec = JobSpec::of_workload("first", 3, Workload::Stats(banks.spec.clone()));
-    let error = reject_old_aggregator(&banks, &spec.with_proved_bound()?).await?;
-    ensure!(error.contains("cannot run a job with prove_bound"), "{error}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_a_declared_scaling() -> Result<()> {
-    let banks = Consortium::of(3).await?;
-    // Without the proof, only the scaling contradicts the claim.
-    let job = JobFile::read(
-        "title = 't'\nmax_parties = 3\nquorum = 3\nrobust = {}\nprove_bound = false\n\
-         scaling.amount = { mean = 512.0, deviation = 256.0 }\n[train]\nrounds = 2\nmodel.logistic.l2 = 0.0\n\
-         [train.schema]\ntarget = 'fraud'\nclasses = ['no', 'yes']\n\
-         columns = [{ name = 'amount', kind.numeric = { offset = 512.0, scale_log2 = 9 } }]\n",
-    )?;
-    let error = reject_old_aggregator(&banks, &job.into_spec()?).await?;
-    ensure!(error.contains("cannot run a job with prove_bound, scaling"), "{error}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_new_party_rejects_an_old_aggregator_in_a_job_with_staggered_trees() -> Result<()> {
-    let banks = Consortium::of(3).await?;
-    let defaults = BoostSpec::default_for(banks.spec.schema.clone());
-    let workload = Workload::Boost(BoostSpec { trees: 3, depth: 3, bins: 16, ..defaults });
-    let error = reject_old_aggregator(&banks, &JobSpec::of_workload("trees", 3, workload)).await?;
-    ensure!(error.contains("boosted trees of edition 3"), "{error}");
-    Ok(())
 }
 
 /// Consent to show a small change lasts only if a sum has shown the change. A job with `prove_bound` never adopts an earlier sum, but

@@ -60,8 +60,8 @@ async fn tree(
     let spec = TreeSpec { table, depth: 2, max_frontier: 8, min_rows: 2, ignored: 0 };
     let job = JobSpec::of_workload("a tree", 4, Workload::Tree(spec));
     // The first round waits so long for everybody, whatever the grace.
-    let collect_seconds = if held == 0 { 6.0 } else { job.collect_seconds };
-    let job = JobSpec { quorum: 3, grace_seconds: 0.3, collect_seconds, ..job };
+    let round_timeout_seconds = if held == 0 { 6.0 } else { job.round_timeout_seconds };
+    let job = JobSpec { quorum: 3, straggler_grace_seconds: 0.3, round_timeout_seconds, ..job };
     let job = world.create(&job).await?;
     let (gate, mut running) = (TrainingGate::default(), Vec::new());
     // The round would open without a party that connects after the grace.

@@ -168,7 +168,7 @@ async fn values_of_a_job_that_opened_nothing_may_be_given_to_the_next() -> Resul
 fn values_that_another_job_took_over_are_not_given_to_a_later_attempt() -> Result<()> {
     simulate(async {
         let world = Deployment::start().await?;
-        let job = world.create(&JobSpec { collect_seconds: 2.0, ..spec(3, 3, 4, 1) }).await?;
+        let job = world.create(&JobSpec { round_timeout_seconds: 2.0, ..spec(3, 3, 4, 1) }).await?;
         let mut running = Vec::new();
         for party in &PARTIES[..2] {
             running.push(world.sum(party, job, 4, |_| Ok(())).await?);
@@ -216,7 +216,7 @@ fn values_that_another_job_took_over_are_not_given_to_a_later_attempt() -> Resul
 fn a_job_whose_parties_never_come_ends_and_says_who_is_there() -> Result<()> {
     simulate(async {
         let world = Deployment::start().await?;
-        let spec = JobSpec { collect_seconds: 4.0, max_attempts: 2, ..spec(3, 3, 4, 1) };
+        let spec = JobSpec { round_timeout_seconds: 4.0, max_attempts: 2, ..spec(3, 3, 4, 1) };
         let job = world.create(&spec).await?;
         let lone = world.sum("p0", job, 4, |_| Ok(())).await?;
         let (code, detail) = failure(&over(&world, job).await?)?;

@@ -47,7 +47,7 @@ fn robust_job(parties: u32, colluders: u32) -> Result<JobSpec> {
         colluders,
         ..training(3, 1.0)?
     };
-    Ok(spec.with_proved_bound()?)
+    Ok(JobSpec { prove_bound: Some(true), ..spec })
 }
 
 /// Runs a job on the rows from `first_row` on, and returns the number of parties in each sum.

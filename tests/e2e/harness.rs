@@ -16,7 +16,9 @@ use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use quorate_tests::testbed::in_process::ServiceRole;
+use reqwest::header::HeaderName;
 use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -29,8 +31,11 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(240);
 
 /// One client for all tests, because making one reads the system's certificates. It keeps no
 /// connection, since each test has its own runtime.
-pub(crate) static HTTP: LazyLock<reqwest::Client> =
-    LazyLock::new(|| reqwest::Client::builder().pool_max_idle_per_host(0).build().unwrap());
+pub(crate) static HTTP: LazyLock<reqwest::Client> = LazyLock::new(|| {
+    let headers =
+        [(HeaderName::from_static(WIRE_HEADER), WIRE_VERSION.into())].into_iter().collect();
+    reqwest::Client::builder().default_headers(headers).pool_max_idle_per_host(0).build().unwrap()
+});
 
 pub(crate) fn name(text: &str) -> Name {
     Name::new(text).unwrap()
@@ -243,8 +248,9 @@ impl Deployment {
     pub(crate) async fn create(&self, spec: &JobSpec) -> Result<Hash> {
         let mut spec = spec.clone();
         if !world::is_running() {
-            spec.grace_seconds = PATIENCE.as_secs_f64();
-            spec.collect_seconds = spec.collect_seconds.max(spec.grace_seconds);
+            spec.straggler_grace_seconds = PATIENCE.as_secs_f64();
+            spec.round_timeout_seconds =
+                spec.round_timeout_seconds.max(spec.straggler_grace_seconds);
         }
         let job = Transport::new(PATIENCE)?.create_job(&self.aggregator.url(), &spec).await?;
         Ok(job)

@@ -56,7 +56,7 @@ async fn a_training_tells_how_good_every_model_is_as_training_in_the_clear_does(
     let world = Deployment::start().await?;
     let dir = tempfile::tempdir()?;
     let tables = tables(dir.path())?;
-    let spec = JobSpec { held_out: Some(0.3), ..training(3, 1.0)? };
+    let spec = JobSpec { validation_fraction: Some(0.3), ..training(3, 1.0)? };
     let job = world.create(&spec).await?;
     let (outcome, rounds, model) = ended(train(&world, job, &tables).await?).await?;
     // Means, three rounds of weights, and the counts of the final model.
@@ -84,7 +84,7 @@ async fn a_training_tells_how_good_every_model_is_as_training_in_the_clear_does(
     assert_eq!((late.rounds, late.model.hash()), (5, model));
 
     // A model that comes to rest ends its job, and is as good as it was.
-    let spec = JobSpec { held_out: Some(0.3), ..training(60, 1.0)? };
+    let spec = JobSpec { validation_fraction: Some(0.3), ..training(60, 1.0)? };
     let job = world.create(&spec).await?;
     let (outcome, rounds, model) = ended(train(&world, job, &tables).await?).await?;
     ensure!(outcome == Outcome::Done && (5..60).contains(&rounds), "{rounds} rounds");

@@ -97,7 +97,7 @@ fn a_drop_out_costs_no_attempt_and_a_late_joiner_is_taken_in() -> Result<()> {
 fn a_missed_quorum_is_tombstoned_and_retried_over_the_same_plaintexts() -> Result<()> {
     simulate(async {
         let world = Deployment::start().await?;
-        let spec = JobSpec { collect_seconds: 2.0, ..spec(4, 3, 8, 2) };
+        let spec = JobSpec { round_timeout_seconds: 2.0, ..spec(4, 3, 8, 2) };
         let job = world.create(&spec).await?;
         let slow = TrainingGate::default();
         let trained = Arc::new(AtomicUsize::new(0));
@@ -179,7 +179,7 @@ async fn a_plaintext_given_to_one_job_enters_another_only_where_that_is_allowed(
     check_exact(&all_equal(running).await?, 2, 8, 3)?;
 
     // Whoever finds out first leaves, and the job ends without it. The same numbers in another encoding are the same.
-    let second = world.create(&JobSpec { ring: 32, ..spec.clone() }).await?;
+    let second = world.create(&JobSpec { modulus_bits: 32, ..spec.clone() }).await?;
     let mut running = Vec::new();
     for party in &PARTIES[..3] {
         running.push((party, world.sum(party, second, 8, |_| Ok(())).await?));

@@ -1,4 +1,4 @@
-//! Jobs that name customers, as an aggregator of an earlier version still has them.
+//! Jobs that name customers, as an aggregator can still have stored them.
 
 use anyhow::Result;
 use quorate_client::api::{AggregatorInfo, AuthorityInfo, JobSpec};
@@ -7,6 +7,7 @@ use quorate_protocols::job::JobPackage;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::wire::encode;
 use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workload};
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
@@ -36,7 +37,7 @@ async fn answering(answers: Vec<(&'static str, Vec<u8>)>) -> Result<String> {
             let (status, body) =
                 found.map_or(("404 Not Found", &[][..]), |(_, body)| ("200 OK", body));
             let head = format!(
-                "HTTP/1.1 {status}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
+                "HTTP/1.1 {status}\r\n{WIRE_HEADER}: {WIRE_VERSION}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
                 body.len()
             );
             let _ = client.write_all(&[head.as_bytes(), body].concat()).await;

@@ -321,7 +321,7 @@ fn a_bank_that_is_lost_is_left_out() -> Result<()> {
         let data = PaymentsData::new(4, 200)?;
         let world = Deployment::one(None).await?;
         let spec = data.spec();
-        let job = JobSpec { collect_seconds: 20.0, ..data.job(spec.clone()) };
+        let job = JobSpec { round_timeout_seconds: 20.0, ..data.job(spec.clone()) };
         let job = world.create(&job).await?;
         let mut banks: BTreeMap<Name, PaymentsTask> = BTreeMap::new();
         for bank in data.accounts.keys() {
@@ -389,7 +389,7 @@ fn a_scoring_job_goes_on_without_an_absent_bank_and_ends_without_its_network() -
         let training = world.create(&data.job(spec.clone())).await?;
         data.run(&world, training, 3).await?;
         let scoring =
-            JobSpec { collect_seconds: 10.0, ..data.job(spec.to_scoring(training.into())) };
+            JobSpec { round_timeout_seconds: 10.0, ..data.job(spec.to_scoring(training.into())) };
         let all = data.run(&world, world.create(&scoring).await?, 3).await?;
         assert_eq!((all.scores.len(), all.unscored.len()), (60, 0));
 
@@ -444,7 +444,7 @@ fn a_network_that_waits_has_not_abandoned_its_job() -> Result<()> {
         let mut spec = data.spec();
         (spec.queries.per_window, spec.queries.window_ms) = (1, 25_000);
         let job = world
-            .create(&JobSpec { collect_seconds: 5.0, max_attempts: 2, ..data.job(spec) })
+            .create(&JobSpec { round_timeout_seconds: 5.0, max_attempts: 2, ..data.job(spec) })
             .await?;
         let mut banks = Vec::new();
         for bank in data.accounts.keys() {

@@ -38,7 +38,7 @@ impl LocalTraining for Trainer {
 }
 
 /// Trains with six parties, three of which have the `delays`. Returns the members of each round.
-async fn count_members(grace_seconds: f64, delays: &'static [u64]) -> Result<Vec<usize>> {
+async fn count_members(straggler_grace_seconds: f64, delays: &'static [u64]) -> Result<Vec<usize>> {
     let services = Deployment::start().await?;
     let row = |row: usize| format!("{},{},{}\n", row % 17, row % 29, u8::from(row % 17 > 9));
     let rows = format!("a,b,y\n{}", String::from_iter((0..600).map(row)));
@@ -52,7 +52,8 @@ async fn count_members(grace_seconds: f64, delays: &'static [u64]) -> Result<Vec
         let trainer = Trainer { data, delays: if bank < 3 { delays } else { &[] } };
         parties.push((services.party(&format!("bank-{bank}")).await?, trainer));
     }
-    let job = JobSpec { quorum: 3, grace_seconds, ..JobSpec::of_training("slow", 6, spec) };
+    let job =
+        JobSpec { quorum: 3, straggler_grace_seconds, ..JobSpec::of_training("slow", 6, spec) };
     let job = services.create(&job).await?;
     let runs = parties.into_iter().map(async |(party, trainer)| {
         anyhow::Ok(spawn_role("bank", async move { party.run(job, trainer).await }).await??)

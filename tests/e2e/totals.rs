@@ -1,29 +1,28 @@
-//! Verified totals and hybrid keys, with real parties behind a proxy that lies as the aggregator or poses as an earlier version.
+//! Verified totals and hybrid keys, with real parties behind a proxy that lies as the aggregator.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 
 use anyhow::{Context as _, Result};
 use quorate_client::api::{AverageTable, JobSpec, PartyView};
 use quorate_client::identity::StoredIdentity;
-use quorate_client::party::{Party, PartyConfig, PartyError, PartyEvent};
+use quorate_client::party::{Party, PartyConfig, PartyError};
 use quorate_client::store::{Batch, Store};
 use quorate_client::trainer::CsvTrainer;
 use quorate_crypto::keys::Identity;
+use quorate_crypto::merkle::Hash;
 use quorate_crypto::tag::Tag;
-use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::job::{AuthorityKey, Outcome};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::messages::ResultRecord;
 use quorate_protocols::round::totals::TAGS_FIRST;
-use quorate_protocols::wire::{Signed, decode, decode_first, encode};
+use quorate_protocols::wire::{Signed, decode_first, encode};
 use quorate_protocols::workload::{BoostSpec, Workload};
+use quorate_runtime::services::wire_version::{OTHER_WIRE_VERSION, WIRE_HEADER, WIRE_VERSION};
 use quorate_simulation::sim::lab::bulk;
 
 use crate::endings::{ended, tables, training};
-use crate::harness::{
-    Deployment, HTTP, TrainingGate, all_equal, check_exact, get, name, spec, unlocked, vector,
-};
+use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, get, name, spec, vector};
 use crate::sight::altered;
 
 const DIM: u64 = 3;
@@ -73,6 +72,15 @@ fn hide(bytes: &mut [u8], word: &[u8]) {
     }
 }
 
+async fn load_aggregator_identity(world: &mut Deployment) -> Result<Arc<Identity>> {
+    world.aggregator.stop().await?;
+    let store = Store::open(&world.aggregator_folder()).await?;
+    let keys = StoredIdentity::load(&store, "aggregator").await?.context("no keys")?;
+    store.close().await;
+    world.aggregator.restart().await?;
+    Ok(keys.identity)
+}
+
 fn code<T>(ended: Result<T, PartyError>) -> Option<Code> {
     match ended {
         Err(PartyError::Refused(rejection)) => Some(rejection.code),
@@ -83,12 +91,8 @@ fn code<T>(ended: Result<T, PartyError>) -> Option<Code> {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_party_catches_a_changed_word_an_omitted_member_and_a_replay() -> Result<()> {
     let mut world = Deployment::start().await?;
-    world.aggregator.stop().await?;
-    let store = Store::open(&world.aggregator_folder()).await?;
-    let keys = StoredIdentity::load(&store, "aggregator").await?.context("no keys")?;
-    store.close().await;
-    AGGREGATOR.get_or_init(|| keys.identity);
-    world.aggregator.restart().await?;
+    let identity = load_aggregator_identity(&mut world).await?;
+    AGGREGATOR.get_or_init(|| identity);
     let (liar, _) = altered(world.aggregator.addr(), |bytes| _ = lie_in_view(bytes)).await?;
     let mut parties = Vec::new();
     for party in PARTIES {
@@ -110,88 +114,53 @@ async fn every_party_catches_a_changed_word_an_omitted_member_and_a_replay() -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn totals_without_tags_cause_one_warning_or_are_refused() -> Result<()> {
+async fn a_role_without_the_wire_version_is_told_who_must_upgrade() -> Result<()> {
     let world = Deployment::one(None).await?;
-    let (old, _) = altered(world.aggregator.addr(), |bytes| hide(bytes, b"?tag_key=")).await?;
-    let (classical, _) =
-        altered(world.authorities[0].addr(), |bytes| hide(bytes, b"/encapsulation-key ")).await?;
-    // The old party enrols after the authority has approved its job.
-    let mixed = world.create(&spec(2, 2, DIM, 2)).await?;
-    let (notes, mut parties) = (Arc::new(AtomicUsize::new(0)), Vec::new());
-    for party in PARTIES {
-        let (mut config, notes) = (world.config(party)?, Arc::clone(&notes));
-        config.allow_repeated_plaintexts = true;
-        config.events = Arc::new(move |event| {
-            let warns = matches!(event, PartyEvent::DataNote { detail } if detail.contains("cannot verify"));
-            notes.fetch_add(usize::from(warns), Ordering::SeqCst);
-        });
-        if party == "p2" {
-            config.aggregator.clone_from(&old);
-            config.authorities = vec![classical.clone()];
-        }
-        parties.push(world.connect(config).await?);
+    let (authority, aggregator) = (world.authorities[0].url(), world.aggregator.url());
+    let job = world.create(&spec(2, 2, DIM, 1)).await?;
+    let other = reqwest::Client::new();
+    for (request, version, remedy) in [
+        (other.post(format!("{authority}/v1/enrollments")), None, "upgrade the caller"),
+        (other.post(format!("{authority}/v1/jobs")), None, "upgrade the caller"),
+        (other.get(format!("{aggregator}/v1/jobs/{job}/view")), None, "upgrade the caller"),
+        (
+            other.post(format!("{authority}/v1/jobs")),
+            Some(WIRE_VERSION + 1),
+            "upgrade this service",
+        ),
+    ] {
+        let answer = version
+            .into_iter()
+            .fold(request, |request, version| request.header(WIRE_HEADER, version))
+            .send()
+            .await?;
+        assert_eq!(answer.status(), 503);
+        let problem = answer.text().await?;
+        assert!(problem.contains(OTHER_WIRE_VERSION) && problem.contains(remedy), "{problem}");
     }
-    let spawn = |job, parties: &[Party]| -> Vec<_> {
-        parties
-            .iter()
-            .map(|party| Deployment::spawn_sum(party.clone(), job, DIM, |_| Ok(())))
-            .collect()
-    };
-    parties[0].require_verified(true);
-    let job = world.create(&spec(2, 2, DIM, 2)).await?;
-    check_exact(&all_equal(spawn(job, &parties[..2])).await?, 2, DIM, 2)?;
-    assert_eq!(notes.load(Ordering::SeqCst), 0);
-
-    check_exact(&all_equal(spawn(mixed, &parties[1..])).await?, 2, DIM, 2)?;
-    assert_eq!(notes.load(Ordering::SeqCst), 2);
-
-    let mut running = spawn(world.create(&spec(3, 3, DIM, 1)).await?, &parties);
-    assert_eq!(code(running.remove(0).await?), Some(Code::BelowMinima));
-    running.iter().for_each(|run| run.abort());
-
-    // Its untagged rounds stay readable after its removal.
-    let url = format!("{}/v1/parties/p2", world.authorities[0].url());
-    HTTP.delete(url).send().await?.error_for_status()?;
-    check_exact(&world.sum("late", mixed, DIM, |_| Ok(())).await?.await??, 2, DIM, 2)?;
+    // People's scripts need no version.
+    other.get(format!("{aggregator}/v1/jobs/{job}")).send().await?.error_for_status()?;
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_new_keys_are_hybrid_and_a_party_never_goes_back() -> Result<()> {
+async fn a_party_enrols_only_with_hybrid_keys() -> Result<()> {
     let mut world = Deployment::one(None).await?;
-    let (old, _) =
+    let (classical, _) =
         altered(world.authorities[0].addr(), |bytes| hide(bytes, b"/encapsulation-key ")).await?;
-    let via_old = |party| {
-        Ok::<_, anyhow::Error>(PartyConfig {
-            authorities: vec![old.clone()],
-            ..world.config(party)?
-        })
-    };
-    let (first, second) = (via_old("p0")?, via_old("p1")?);
-    world.connect(first).await?.close().await;
+    let config = PartyConfig { authorities: vec![classical], ..world.config("p0")? };
+    assert!(world.connect(config).await.is_err());
     world.party("p1").await?.close().await;
-    let refused = world.connect(second).await.err().context("a fall back to suite 1")?;
-    assert!(refused.to_string().contains("no longer offers hybrid keys"), "{refused}");
 
-    // Both suites enter one sum, after the authority has read its secrets again.
+    // The authority reads its secrets again.
     world.authorities[0].restart().await?;
     let job = world.create(&spec(2, 2, DIM, 1)).await?;
     let mut running = Vec::new();
-    for party in ["p0", "p1"] {
+    for party in ["p1", "p2"] {
         running.push(world.sum(party, job, DIM, |_| Ok(())).await?);
     }
     check_exact(&all_equal(running).await?, 1, DIM, 2)?;
-
-    // Earlier versions can read the certificate of a party in suite 1, and no other.
-    for (party, is_readable) in [("p0", true), ("p1", false)] {
-        let folder = world.config(party)?.store;
-        unlocked(&folder).await?;
-        let store = Store::open(&folder).await?;
-        let record = store.require_record("certificate", "a0").await?;
-        assert_eq!(decode::<Signed<Enrolled>>(&record).is_ok(), is_readable, "{party}");
-        store.close().await;
-    }
-    assert_eq!(world.records(0, "encapsulation").await?, ["p1/0/0"]);
+    assert_eq!(world.records(0, "encapsulation").await?, ["p1/0/0", "p2/0/0"]);
     Ok(())
 }
 
@@ -208,29 +177,28 @@ async fn connect_behind(world: &Deployment, party: &str, alter: fn(&mut [u8])) -
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_aggregator_that_has_announced_tags_cannot_switch_them_off() -> Result<()> {
-    static IS_OLD: AtomicBool = AtomicBool::new(true);
-    let pose = |bytes: &mut [u8]| {
-        if IS_OLD.load(Ordering::SeqCst) {
-            hide(bytes, b"?tags=");
-        }
-    };
-    let ((world, _), mut parties) = (Deployment::one_behind(pose).await?, Vec::new());
-    for party in ["p0", "p1"] {
-        parties.push(connect_behind(&world, party, |bytes| hide(bytes, b"?tag_key=")).await?);
+async fn a_party_enters_no_attempt_without_a_tag() -> Result<()> {
+    static SIGNER: OnceLock<Arc<Identity>> = OnceLock::new();
+    fn remove_tag(bytes: &mut [u8]) -> Option<()> {
+        let start = bytes.windows(4).position(|four| four == b"\r\n\r\n").map_or(0, |end| end + 4);
+        let body = bytes[start..].strip_prefix(&[TAGS_FIRST])?;
+        let ((tags, mut view), _) = decode_first::<(Vec<Option<Tag>>, PartyView)>(body).ok()?;
+        let mut open = view.open.take()?.peek().ok()?;
+        open.fields.key = Hash([0; 32]);
+        view.open = Some(Signed::sign(open, SIGNER.get()?).signed().clone());
+        bytes[start..].copy_from_slice(&encode(&(TAGS_FIRST, tags, view)));
+        Some(())
     }
-    for (is_old, is_caught) in [(true, false), (false, true), (true, true)] {
-        IS_OLD.store(is_old, Ordering::SeqCst);
-        let job = world.create(&spec(2, 2, DIM, 1)).await?;
-        // The first party to leave may end the attempt before the other has seen it.
-        parties[1].enter(job).await?;
-        let spawn = |at: usize| Deployment::spawn_sum(parties[at].clone(), job, DIM, |_| Ok(()));
-        if is_caught {
-            assert_eq!(code(spawn(0).await?), Some(Code::CheckSlot));
-        } else {
-            check_exact(&all_equal(vec![spawn(0), spawn(1)]).await?, 1, DIM, 2)?;
-        }
-    }
+    let mut world = Deployment::one(None).await?;
+    let identity = load_aggregator_identity(&mut world).await?;
+    SIGNER.get_or_init(|| identity);
+    let job = world.create(&spec(2, 2, DIM, 1)).await?;
+    let cheated = connect_behind(&world, "p0", |bytes| _ = remove_tag(bytes)).await?;
+    let other = world.sum("p1", job, DIM, |_| Ok(())).await?;
+    let ended = Deployment::spawn_sum(cheated, job, DIM, |_| Ok(())).await?;
+    other.abort();
+    let Err(PartyError::Refused(why)) = ended else { panic!("the party takes part") };
+    assert!(why.code == Code::CheckSlot && why.detail.contains("round 0 has no tag"), "{why}");
     Ok(())
 }
 
@@ -282,7 +250,7 @@ async fn a_late_party_accepts_an_early_end_only_with_all_its_tagged_results() ->
         assert!(why.to_string().contains(words), "{why}");
     }
 
-    // An authority with hybrid keys is not too old for tags.
+    // No authority may withhold its key for tags.
     let (old, _) = altered(world.authorities[0].addr(), |bytes| hide(bytes, b"/tag-keys/")).await?;
     let party =
         world.connect(PartyConfig { authorities: vec![old], ..world.config("p2")? }).await?;

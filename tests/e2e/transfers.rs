@@ -1,4 +1,4 @@
-//! Long messages travel in one request each, and in chunks where a proxy or an earlier version requires it. A long training
+//! Long messages travel in one request each, and in chunks where a proxy requires it. A long training
 //! erases its sums and keeps a signed model.
 
 use anyhow::{Context as _, Result, ensure};
@@ -30,11 +30,10 @@ fn replace(bytes: &mut [u8], from: &[u8], to: &[u8]) {
     }
 }
 
-/// Makes services answer as those of an earlier version, which know neither the long routes nor the query.
+/// Acts as a proxy that passes neither a long upload nor the query for a long answer.
 fn hide_streams(bytes: &mut [u8]) {
     let end = bytes.len().min(400);
     let line = &mut bytes[..end];
-    replace(line, b"/releases/long ", b"/releases/xxxx ");
     replace(line, b"chunks=true", b"xxxxxx=true");
     let is_upload = line.starts_with(b"PUT ") && !holds(line, b"/chunks/");
     if is_upload {
@@ -46,7 +45,7 @@ fn hide_streams(bytes: &mut [u8]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn long_messages_take_one_request_each_or_travel_in_chunks() -> Result<()> {
     for (alter, is_streamed) in [((|_| {}) as fn(&mut [u8]), true), (hide_streams, false)] {
-        let (world, authority) = Deployment::one_behind(alter).await?;
+        let (world, _) = Deployment::one_behind(alter).await?;
         let (via, aggregator) = altered(world.aggregator.addr(), alter).await?;
         let job = world.create(&spec(3, 3, DIM, 2)).await?;
         let mut running = Vec::new();
@@ -56,13 +55,8 @@ async fn long_messages_take_one_request_each_or_travel_in_chunks() -> Result<()>
             running.push(Deployment::spawn_sum(world.connect(config).await?, job, DIM, |_| Ok(())));
         }
         check_exact(&all_equal(running).await?, 2, DIM, 3)?;
-        for (tape, request) in [
-            (&aggregator, "/complete "),
-            (&aggregator, "/results/1/chunks/1 "),
-            (&authority, "/promises "),
-            (&authority, "/chunks/1 "),
-        ] {
-            let was_sent = holds(&tape.lock().unwrap(), request.as_bytes());
+        for request in ["/complete ", "/results/1/chunks/1 "] {
+            let was_sent = holds(&aggregator.lock().unwrap(), request.as_bytes());
             ensure!(was_sent != is_streamed, "{request}: sent {was_sent}, streamed {is_streamed}");
         }
     }

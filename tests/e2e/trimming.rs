@@ -198,7 +198,7 @@ fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_rows() 
         let first = world.create(&job_spec(&BoostSpec { trees: 1, ..spec.clone() })).await?;
         ended(train(&world, first, &files).await?).await?;
         let job = world
-            .create(&JobSpec { collect_seconds: PATIENCE.as_secs_f64(), ..job_spec(&spec) })
+            .create(&JobSpec { round_timeout_seconds: PATIENCE.as_secs_f64(), ..job_spec(&spec) })
             .await?;
         let expected = train_in_the_clear(&spec, &job, &files)?.hash();
         reverse_rows(&files[0])?;

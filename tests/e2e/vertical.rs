@@ -359,7 +359,7 @@ fn a_vertical_job_that_cannot_go_on_ends_with_its_reason() -> Result<()> {
         }
 
         let lonely = JobSpec {
-            collect_seconds: 4.0,
+            round_timeout_seconds: 4.0,
             max_attempts: 2,
             ..JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))
         };

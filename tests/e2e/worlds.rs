@@ -34,7 +34,7 @@ fn examples() -> Result<Vec<(String, JobSpec)>> {
             continue;
         }
         // These worlds have one authority, so the trees are exact.
-        let text = std::fs::read_to_string(&path)?.replace("format = 2", "");
+        let text = std::fs::read_to_string(&path)?;
         let mut job = serde_json::to_value(toml::from_str::<JobSpec>(&text)?)?;
         shorten(&mut job);
         let name = path.file_stem().context("a name")?.to_string_lossy().into_owned();

@@ -52,7 +52,7 @@ pub(crate) fn party_name(process: &str) -> Result<String> {
 
 pub(crate) fn job() -> Result<JobSpec> {
     let job = JobSpec::of_workload("payments", 4, Workload::Payments(spec()?));
-    Ok(JobSpec { quorum: 3, grace_seconds: 30.0, collect_seconds: 30.0, ..job })
+    Ok(JobSpec { quorum: 3, straggler_grace_seconds: 30.0, round_timeout_seconds: 30.0, ..job })
 }
 
 /// Takes part until the job ends. The network's counts and scores must be those of the same job in the clear.

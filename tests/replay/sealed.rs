@@ -7,7 +7,6 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::data::Dataset;
-use quorate_client::learn::plaintext_reference::replay_sealed;
 use quorate_client::party::Party;
 use quorate_client::table::Table;
 use quorate_client::trainer::{Contribution, CsvTrainer, LocalTraining};
@@ -15,8 +14,11 @@ use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{
-    BoostSpec, Column, ColumnKind, DEFAULT_CODE, JobTerms, ModelState, Schema, Workload,
+    BoostSpec, Column, ColumnKind, JobTerms, ModelState, Schema, Workload,
 };
+
+#[path = "../seeded_trees.rs"]
+mod seeded_trees;
 
 const ROWS: usize = 150;
 
@@ -32,17 +34,16 @@ fn workload() -> Workload {
         trees: 4,
         depth: 2,
         sketch: false,
-        // The parties check the trees themselves, so the splits must not depend on secret noise.
-        edition: 6,
         ..BoostSpec::default_for(schema).with_sealed_defaults()
     };
     Workload::Boost(spec).settled(&JobTerms { parties: 3, ..JobTerms::default() })
 }
 
 pub(crate) fn job() -> JobSpec {
+    quorate_protocols::internal::seed_noise_from(|| Some("1".to_owned()));
     JobSpec {
-        grace_seconds: 30.0,
-        collect_seconds: 30.0,
+        straggler_grace_seconds: 30.0,
+        round_timeout_seconds: 30.0,
         ..JobSpec::of_workload("sealed", 3, workload())
     }
 }
@@ -88,7 +89,7 @@ pub(crate) async fn train(party: &Party, job: Hash, folder: &Path) -> Result<()>
             Dataset::of_job(&Table::parse(table(name).as_bytes())?, &workload, &rows)?.0,
         );
     }
-    let expected = replay_sealed(&workload, &DEFAULT_CODE, &finished.model, &tables)?;
+    let expected = seeded_trees::train_in_clear(&party.manifest(job).await?, &tables)?;
     ensure!(expected.sealed_trees().iter().any(|tree| tree.nodes.len() > 1), "no tree splits");
     ensure!(*finished.model == expected, "the trees differ from those in the clear");
     Ok(())

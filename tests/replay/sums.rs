@@ -189,8 +189,8 @@ impl ReplayedServices {
         }
         let table = SumTable { dim: DIM, rounds: ROUNDS, max_abs: 1000 };
         let spec = JobSpec {
-            collect_seconds: 30.0,
-            grace_seconds: 1.0,
+            round_timeout_seconds: 30.0,
+            straggler_grace_seconds: 1.0,
             ..JobSpec::of_sum("sums", 3, table)
         };
         let spec = match self.kind {

@@ -46,8 +46,8 @@ pub(crate) fn job() -> JobSpec {
         max_rows: 100,
     };
     JobSpec {
-        grace_seconds: 30.0,
-        collect_seconds: 30.0,
+        straggler_grace_seconds: 30.0,
+        round_timeout_seconds: 30.0,
         ..JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))
     }
 }

@@ -19,8 +19,8 @@ const WORKLOAD_CODE: [&str; 11] = [
     "models/src/judge/",
     "models/src/job/",
     "models/src/values.rs",
-    "protocols/src/legacy/",
-    "models/src/legacy/",
+    "protocols/src/encoding/",
+    "models/src/encoding/",
     "client-sdk/src/api.rs",
 ];
 

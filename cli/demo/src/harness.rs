@@ -36,7 +36,7 @@ impl DemoHarness {
     /// Saves the job as `job.toml`, so that the user can adapt it.
     pub(crate) fn write_job_file(&self, spec: &JobSpec) -> anyhow::Result<()> {
         let file = self.out.join("job.toml");
-        std::fs::write(&file, toml::to_string(spec)?)
+        std::fs::write(&file, spec.to_toml()?)
             .with_context(|| format!("cannot write {}", file.display()))
     }
 

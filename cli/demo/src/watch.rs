@@ -114,16 +114,12 @@ pub(crate) async fn follow<W: WatchedJob>(
                     said = Instant::now();
                 }
                 if bar.is_hidden() && said.elapsed() > QUIET {
-                    println!(
-                        "       {}, {} s so far",
-                        status.phase.to_string(),
-                        begun.elapsed().as_secs()
-                    );
+                    println!("       {}, {} s so far", status.phase, begun.elapsed().as_secs());
                     said = Instant::now();
                 }
                 bar.set_length(watched.length());
                 bar.set_position(u64::from(status.opened));
-                bar.set_message(status.phase.to_string());
+                bar.set_message(status.phase);
                 match &status.outcome {
                     None => {
                         for sentence in faults.step(&status, fleet).await? {

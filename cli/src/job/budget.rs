@@ -99,7 +99,7 @@ pub(super) async fn budget(
     Ok(())
 }
 
-/// The part of `GET /v1/authority` with the operator's limit. Older authorities omit it.
+/// The part of `GET /v1/authority` with the operator's limit.
 #[derive(Deserialize)]
 struct AuthorityLimit {
     max_epsilon: Option<f64>,

@@ -8,12 +8,9 @@ use clap::Args;
 use futures_util::future::join_all;
 use quorate_client::api::{
     AggregatorInfo, AuthorityInfo, Hex32, JobCreated, JobOutcome, JobSpec, JobStatus,
-    ListedAuthority, ServiceFeatures,
+    ListedAuthority,
 };
-use quorate_client::internal::{
-    Expectations, Job, JobDraft, LAST_VERTICAL_EDITION, Remark, Services, to_request,
-    warn_of_merged_levels,
-};
+use quorate_client::internal::{GROWING_BATCHES_EDITION, Job, Remark, warn_of_merged_levels};
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
@@ -31,7 +28,6 @@ use quorate_service::commands::client::service;
 use quorate_service::commands::serve::parse_name;
 use quorate_service::say;
 use quorate_service::warning;
-use serde::Serialize;
 
 use super::from_schema::{self, JobFlags};
 use super::monthly::MonthlyFlags;
@@ -183,12 +179,14 @@ struct JobKeyArgs {
 }
 
 impl JobKeyArgs {
-    fn apply(&self, draft: &mut JobDraft) {
+    fn apply(&self, draft: &mut JobSpec) {
         draft.prove_bound = self.prove_bound.or(draft.prove_bound);
-        draft.collect_seconds = self.round_timeout_seconds.unwrap_or(draft.collect_seconds);
-        draft.grace_seconds = self.straggler_grace_seconds.unwrap_or(draft.grace_seconds);
-        draft.suite = self.pad_cipher.as_ref().unwrap_or(&draft.suite).clone();
-        draft.ring = self.modulus_bits.unwrap_or(draft.ring);
+        draft.round_timeout_seconds =
+            self.round_timeout_seconds.unwrap_or(draft.round_timeout_seconds);
+        draft.straggler_grace_seconds =
+            self.straggler_grace_seconds.unwrap_or(draft.straggler_grace_seconds);
+        draft.pad_cipher = self.pad_cipher.as_ref().unwrap_or(&draft.pad_cipher).clone();
+        draft.modulus_bits = self.modulus_bits.unwrap_or(draft.modulus_bits);
     }
 }
 
@@ -280,7 +278,7 @@ async fn create_job(
         (Some(file), ..) => {
             let text = read_text(file)
                 .with_context(|| format!("cannot read the job file {}", file.display()))?;
-            let mut draft = JobDraft::read(&text)
+            let mut draft = JobSpec::read(&text)
                 .with_context(|| format!("{} is not a valid job file", file.display()))?;
             if let Some(positive) = draft.settle_positive()? {
                 eprintln!("note: {positive}");
@@ -295,11 +293,11 @@ async fn create_job(
                      scratch with the job file"
                 );
             }
-            let mut draft = JobDraft::from(from_schema::next(model, &args.settings)?);
+            let mut draft = from_schema::next(model, &args.settings)?;
             draft.expected = Some(model.list_expected());
             draft
         }
-        (None, None, None) => JobDraft::from(match (&args.stats, args.evaluate.as_slice()) {
+        (None, None, None) => match (&args.stats, args.evaluate.as_slice()) {
             (Some(schema), _) => from_schema::statistics(schema, &args.by, &args.settings)?,
             (None, [file]) => {
                 let apart = GroupingRule { by: args.by.clone(), groups: args.group.clone() };
@@ -337,24 +335,17 @@ async fn create_job(
                     vertical::training(files, holder, args.lone_scores, &args.settings, tell)?
                 }
             },
-        }),
+        },
     };
     if args.file.is_none() && draft.vertical.is_some() {
-        draft.vertical_edition = Some(LAST_VERTICAL_EDITION);
+        draft.vertical_edition = Some(GROWING_BATCHES_EDITION);
     }
     args.keys.apply(&mut draft);
     let earlier = earlier.as_deref();
     let epsilon = args.forest.find_default_epsilon(&args.settings);
     args.settings.set_privacy(&mut draft, earlier, epsilon)?;
     args.settings.training.set_keys(&mut draft)?;
-    // Without an answer the creation fails, because a guess could turn sealed trees into exact
-    // ones.
-    let sealed_edition = match draft.has_trees() {
-        true => client.json::<ServiceFeatures>("/v1/aggregator").await?.find_sealed_edition(),
-        false => None,
-    };
-    let is_current = draft.has_current_format();
-    let job = draft.resolve(Services { sealed_edition })?;
+    let job = foresee(client, &draft).await?;
     let has_default_limit = args.train.is_some() && args.settings.training.max_rows.is_none();
     if has_default_limit && job.workload().has_boosted_trees() {
         from_schema::note_row_limit(job.workload().max_table_rows(), job.max_parties(), tell);
@@ -363,7 +354,7 @@ async fn create_job(
     // `quorate train` shows only warnings, and its user must know that the trees are not private.
     let remark =
         if args.settings.training.epsilon.is_some() { Remark::warning } else { Remark::note };
-    let created = post(client, job, earlier, is_current, tell).await?;
+    let created = post(client, &draft, job, earlier, args.file.is_some(), tell).await?;
     exact_note.into_iter().for_each(|note| tell(remark(note)));
     Ok(created)
 }
@@ -393,32 +384,28 @@ async fn draft_scoring(
     }
 }
 
-/// Creates a job, prints its id, and returns it. The training goes on from an `earlier` model, if
-/// there is one. With `limits_labels`, the label noise of a vertical job must fit the default
-/// budget.
-pub(crate) async fn submit(
-    client: &Service,
-    json: bool,
-    job: Job,
-    earlier: Option<&ModelFile>,
-    limits_labels: bool,
-) -> anyhow::Result<Hex32> {
-    let created = post(client, job, earlier, limits_labels, &mut print_remark).await?;
+/// Returns the job that the aggregator will make of a spec.
+async fn foresee(client: &Service, spec: &JobSpec) -> anyhow::Result<Job> {
+    let authorities = match spec.has_trees() {
+        true => client.json::<AggregatorInfo>("/v1/aggregator").await?.authorities.len(),
+        false => 1,
+    };
+    Ok(spec.clone().resolve(authorities)?)
+}
+
+/// Creates a job, prints its id, and returns it.
+pub(crate) async fn submit(client: &Service, json: bool, spec: &JobSpec) -> anyhow::Result<Hex32> {
+    let job = foresee(client, spec).await?;
+    let created = post(client, spec, job, None, false, &mut print_remark).await?;
     announce(client, json, &created).await?;
     Ok(created.job)
 }
 
-/// The body of `POST /v1/jobs`.
-#[derive(Serialize)]
-struct JobRequest<'a, Keys> {
-    #[serde(flatten)]
-    keys: Keys,
-    #[serde(skip_serializing_if = "Expectations::is_empty")]
-    expected: &'a Expectations,
-}
-
+/// Checks the `job` that a `spec` will become, and posts the spec. The training goes on from an `earlier` model, if there is
+/// one. With `limits_labels`, the label noise of a vertical job must fit the default budget.
 async fn post(
     client: &Service,
+    spec: &JobSpec,
     job: Job,
     earlier: Option<&ModelFile>,
     limits_labels: bool,
@@ -427,20 +414,12 @@ async fn post(
     // Before the schema leaves this machine.
     job.check_values()?;
     warn_of_merged_levels(job.workload()).into_iter().for_each(&mut *tell);
-    let request = JobRequest { keys: to_request(job.clone()), expected: &job.expected };
-    let body = serde_json::to_vec(&request)?;
-    let names_alignment = job.vertical_edition > 1;
     preflight(client, job, limits_labels, tell).await?;
     let path = earlier.map_or_else(
         || "/v1/jobs".to_owned(),
         |model| format!("/v1/jobs?earlier_job={}&earlier_model={}", model.job, model.hash()),
     );
-    let answer: serde_json::Value = client.post(&path, body).await?;
-    let created: JobCreated = serde_json::from_value(answer.clone())?;
-    if names_alignment {
-        vertical::check_alignment(created.job, answer["manifest"].as_str())?;
-    }
-    Ok(created)
+    Ok(client.post(&path, serde_json::to_vec(spec)?).await?)
 }
 
 /// Prints the id of a new job, and what it waits for.
@@ -554,28 +533,13 @@ async fn check_authority(
     if let Some(noise) = manifest.privacy.noise() {
         let budget = budget::read_account(&client, manifest, noise).await?;
         let (rounds, left) = (manifest.workload.charges(), budget.rounds_left());
-        let room = |what: &str| {
+        found.hopeless = (left < u64::from(rounds)).then(|| {
             format!(
-                "at authority {name} the budget of data set {} (epsilon {}) has room for {what} of this \
-                 job's {rounds} rounds",
+                "at authority {name} the budget of data set {} (epsilon {}) has room for {left} of this job's {rounds} rounds; \
+                 nothing was created. Lower the job's epsilon, or ask the authority's operator to raise --max-epsilon",
                 noise.data_set, budget.epsilon
             )
-        };
-        if left < u64::from(rounds) && BudgetLimit::of(noise) == BudgetLimit::SetByOwner {
-            found.hopeless = Some(format!(
-                "{}; nothing was created. Lower the job's epsilon, or ask the authority's operator to raise --max-epsilon",
-                room(&left.to_string())
-            ));
-        } else if left == 0 {
-            found.hopeless = Some(format!(
-                "{}; nothing was created. Add more noise to the job, or allow a larger epsilon",
-                room("none")
-            ));
-        } else if left < u64::from(rounds) {
-            let why =
-                format!("{}, so the job will end early with BUDGET_SPENT", room(&left.to_string()));
-            found.warnings.push(why);
-        }
+        });
     }
     Ok(found)
 }

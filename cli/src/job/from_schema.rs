@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use quorate_client::api::JobSpec;
-use quorate_client::internal::{JobDraft, Remark, is_month, use_clipped_steps};
+use quorate_client::internal::{Remark, is_month, use_clipped_steps};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::boost::with_real_target;
 use quorate_client::learn::continued::continued;
@@ -76,7 +76,7 @@ impl JobFlags {
     /// Applies `--epsilon` to a new training, or to one that continues from an `earlier` model.
     pub(super) fn set_privacy(
         &self,
-        draft: &mut JobDraft,
+        draft: &mut JobSpec,
         earlier: Option<&ModelFile>,
         default: Option<f64>,
     ) -> anyhow::Result<()> {
@@ -96,7 +96,7 @@ impl JobFlags {
         let usual = month.filter(|_| usual == "default" || is_month(usual)).unwrap_or(usual);
         let data_set = self.data_set.as_ref().map_or(usual, Name::as_str);
         let table = serde_json::json!({ "epsilon": epsilon, "data_set": data_set });
-        (draft.privacy, draft.format) = (Some(serde_json::from_value(table)?), Some(2));
+        draft.privacy = Some(serde_json::from_value(table)?);
         Ok(())
     }
 
@@ -215,13 +215,13 @@ impl JobFlags {
         // A tuning holds no rows out: the job that follows does.
         let follows = self.tune
             && self.training.validation_fraction.is_some_and(|share| workload.hold_out(share));
-        let held_out = self.training.validation_fraction.filter(|_| !follows);
+        let validation_fraction = self.training.validation_fraction.filter(|_| !follows);
         let tune = self.tune.then(|| workload.tuning()).flatten();
         let job = JobSpec::of_workload(title, parties, tune.unwrap_or(workload));
         let fair = self.fair.clone().map(Fairness::by_weights);
         let robust = self.groups.map(Robust::of_groups);
         let quorum = self.quorum.unwrap_or(parties);
-        JobSpec { quorum, held_out, fair, robust, ..job }
+        JobSpec { quorum, validation_fraction, fair, robust, ..job }
     }
 }
 
@@ -248,7 +248,7 @@ pub(super) fn note_row_limit(rows: u64, parties: u32, tell: &mut RemarkSink<'_>)
     }
 }
 
-/// A training on tables with this schema, with the defaults of `format = 2`.
+/// A training on tables with this schema.
 ///
 /// # Errors
 /// When the file is no schema or has no target.
@@ -256,7 +256,7 @@ pub(super) fn training(
     file: &Path,
     settings: &JobFlags,
     tell: &mut RemarkSink<'_>,
-) -> anyhow::Result<JobDraft> {
+) -> anyhow::Result<JobSpec> {
     let schema = with_target(file, tell)?;
     let (request, title) = (settings.wish()?, settings.title(&schema.target));
     let model = settings.trained(tell);
@@ -269,11 +269,15 @@ pub(super) fn training(
     document.mark_skewed_numbers(&mut workload);
     let workload = settings.limit_rows(workload, request.parties, tell)?;
     let TrainingFlags { rounds, max_rows, .. } = settings.training;
-    let chosen: Vec<_> =
-        [rounds.map(|_| "trees"), max_rows.map(|_| "max_rows")].into_iter().flatten().collect();
-    let mut draft = JobDraft::from(settings.job(&title, request.parties, workload));
+    let mut draft = settings.job(&title, request.parties, workload);
     draft.expected = Some(document.list_expected());
-    Ok(draft.with_current_defaults(&chosen))
+    if let Some(trees) = draft.trees_mut() {
+        let limit = max_rows.and(trees.max_rows);
+        trees.omit_open_keys();
+        trees.trees = rounds;
+        trees.max_rows = limit;
+    }
+    Ok(draft)
 }
 
 /// The schema in a file, with a note about the class that the job looks for.

@@ -467,7 +467,7 @@ mod tests {
 
     fn manifest(text: &str) -> Manifest {
         // With one authority, `job create` makes trees exact.
-        let spec: JobSpec = toml::from_str(&text.replace("format = 2", "")).unwrap();
+        let spec: JobSpec = toml::from_str(text).unwrap();
         let authority = AuthorityKey {
             name: Name::new("a").unwrap(),
             epoch: 0,

@@ -221,7 +221,7 @@ mod tests {
             (json!({ "outcome": failed("BUDGET_SPENT") }), true, NextStep::Follow),
         ] {
             let mut job = json!({
-                "job": "00".repeat(32), "title": "", "workload": "boost", "scheme": "", "phase": "", "round": 0, "attempt": 0,
+                "job": "00".repeat(32), "title": "", "workload": "boost", "scheme": "", "phase": "Gathering", "round": 0, "attempt": 0,
                 "opened": 0, "rounds": 9, "floor": 2, "needed": 5, "joined": ["a"], "ready": ["b", "c"], "submitted": [],
             });
             let Value::Object(changes) = changes else { unreachable!() };

@@ -252,7 +252,7 @@ async fn are_sums_erased(client: &Service, manifest: &Manifest) -> anyhow::Resul
     }
 }
 
-/// Asks what a job takes from earlier jobs. An aggregator of an earlier version knows of nothing.
+/// Asks what a job takes from earlier jobs.
 pub(super) async fn companions(client: &Service, job: &JobStatus) -> JobCompanions {
     client.json(&format!("/v1/jobs/{}/companions", job.job)).await.unwrap_or_default()
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use quorate_client::api::{JobFile, JobStatus};
+use quorate_client::api::{JobSpec, JobStatus};
 use quorate_client::internal::write_beside;
 use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::result_file::{replace_file, write_result};
@@ -102,7 +102,7 @@ pub(super) async fn result(
     }
     if let Some(next) = next {
         let job = printed.get("next_job").context("--next requires a tuning job")?;
-        let job: JobFile = serde_json::from_value(job.clone())?;
+        let job: JobSpec = serde_json::from_value(job.clone())?;
         replace_file(next, job.to_toml()?.as_bytes())
             .with_context(|| format!("cannot write {}", next.display()))?;
     }

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use quorate_client::internal::JobDraft;
+use quorate_client::api::JobSpec;
 use quorate_client::learn::learner::{JobPreset, USUAL};
 use quorate_crypto::schemes;
 use quorate_crypto::sum::Family;
@@ -123,7 +123,7 @@ impl TrainingFlags {
     ///
     /// # Errors
     /// If a flag has no meaning in the job.
-    pub(super) fn set_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
+    pub(super) fn set_keys(&self, draft: &mut JobSpec) -> anyhow::Result<()> {
         let mut rest = self.clone();
         set(&mut draft.scheme, &mut rest.scheme);
         if let Some(tree) = &mut draft.tree {
@@ -156,7 +156,7 @@ impl TrainingFlags {
         rest.set_tree_keys(draft)
     }
 
-    fn set_tree_keys(&self, draft: &mut JobDraft) -> anyhow::Result<()> {
+    fn set_tree_keys(&self, draft: &mut JobSpec) -> anyhow::Result<()> {
         let is_vertical = draft.vertical.is_some();
         let needs_trees = |flag: &str| match is_vertical {
             true => format!("--{flag} has no meaning in this vertical job; remove the flag"),
@@ -192,15 +192,15 @@ impl TrainingFlags {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::api::{JobSpec, SumTable};
+    use quorate_client::api::SumTable;
 
     use super::*;
 
     #[test]
     fn a_flag_of_trees_in_another_job_is_named_as_users_write_it() {
-        let sum = JobSpec::of_sum("t", 3, SumTable { dim: 1, rounds: 1, max_abs: 1 });
+        let mut sum = JobSpec::of_sum("t", 3, SumTable { dim: 1, rounds: 1, max_abs: 1 });
         let flags = TrainingFlags { patience: Some(5), ..TrainingFlags::default() };
         let why = "--early-stopping requires a new training with --model boost; remove the flag";
-        assert_eq!(flags.set_tree_keys(&mut sum.into()).unwrap_err().to_string(), why);
+        assert_eq!(flags.set_tree_keys(&mut sum).unwrap_err().to_string(), why);
     }
 }

@@ -12,9 +12,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail, ensure};
 use clap::{Args, ValueEnum};
 use futures_util::future::join_all;
-use quorate_client::api::{
-    AggregatorInfo, GivenDataSet, JobFile, JobSpec, JobStatus, ListedAuthority,
-};
+use quorate_client::api::{AggregatorInfo, GivenDataSet, JobSpec, JobStatus, ListedAuthority};
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::train::unlearn::{NoisyRetraining, Taught, Unlearned, unlearned};
@@ -137,6 +135,9 @@ fn list_exact_ways(status: &JobStatus, args: &UnlearnArgs) -> String {
 fn build_exact_job(manifest: &Manifest, title: &str, parties: u32) -> anyhow::Result<JobSpec> {
     let job = JobSpec::of_workload(title, parties, manifest.workload.whole().without_scaling());
     let mut job = JobSpec { quorum: manifest.quorum.min(parties), ..job };
+    if let Some(trees) = job.trees_mut() {
+        trees.omit_retired_edition();
+    }
     if let Some(robust) = job.robust.as_mut().filter(|robust| robust.groups > 1) {
         robust.groups = robust.groups.min(parties / manifest.floor());
         ensure!(
@@ -263,12 +264,10 @@ pub(super) async fn unlearn(
             let job = plan_retraining(manifest, status, args, consent)?;
             is_noisy = job.privacy.is_some();
             told["retrain"] = json!(if is_noisy { "noisy" } else { "exact" });
-            let mut job = JobFile::from(job).naming_positive();
+            let mut job = job.naming_positive();
             let is_proved = manifest.proves_bound();
-            // A job that declined the proof may have parties that cannot give one.
-            let has_key = is_proved || job.proves_bound_by_default();
-            job.newer.prove_bound = has_key.then_some(is_proved);
-            job.newer.scaling = manifest.workload.scaling().cloned();
+            job.prove_bound = (is_proved || job.robust.is_some()).then_some(is_proved);
+            job.scaling = manifest.workload.scaling().cloned();
             write(&args.out, &job.to_toml()?)?;
             format!("quorate job create {}", args.out.display())
         }

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
-use quorate_client::api::{Hex32, JobSpec};
+use quorate_client::api::JobSpec;
 use quorate_client::internal::{
     Remark, VerticalMember, VerticalRequest, choose_quorum, plan_vertical,
 };
 use quorate_client::schema_file::PartySchema;
 use quorate_protocols::job::Manifest;
-use quorate_protocols::wire::{Name, decode};
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{LabelPrivacy, TargetKind, VerticalSpec, Workload};
 
 use super::from_schema::JobFlags;
@@ -78,21 +78,6 @@ pub(super) fn training(
     let quorum = settings.quorum.unwrap_or(choose_quorum("vertical", parties));
     let workload = settings.limit_rows(Workload::Vertical(spec), parties, tell)?;
     Ok(JobSpec { quorum, ..JobSpec::of_workload(&title, parties, workload) })
-}
-
-/// Checks that the aggregator has written the alignment into the manifest that it has `returned` for a new `job`.
-///
-/// # Security
-/// Without it, the aggregator can force the older alignment, which shows it how the parties' lists overlap.
-pub(super) fn check_alignment(job: Hex32, returned: Option<&str>) -> anyhow::Result<()> {
-    let manifest = returned.and_then(|text| decode::<Manifest>(&hex::decode(text).ok()?).ok());
-    ensure!(
-        manifest
-            .is_some_and(|own| Hex32::from(own.hash()) == job && own.has_second_vertical_edition()),
-        "the aggregator has left the alignment out of job {job}, so it could learn how the parties' lists overlap; let no \
-         party join that job, and ask the aggregator's operator why"
-    );
-    Ok(())
 }
 
 /// Returns a job that scores rows with the model of the finished job `before`, on that job's terms.

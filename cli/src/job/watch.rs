@@ -81,7 +81,7 @@ pub(super) async fn watch(client: &Service, mut job: JobStatus, json: bool) -> a
         bar.set_position(u64::from(job.opened));
         bar.set_message(format!(
             "{} round {} attempt {}: {} of {} submitted, {} required{rest}",
-            job.phase.to_string(),
+            job.phase,
             job.round,
             job.attempt,
             job.submitted.len(),

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_client::internal::{JobDraft, Services};
 use quorate_service::commands::client::address;
 use quorate_service::commands::operator_args::{AGGREGATOR, SecretArgument, asked};
 
@@ -39,8 +38,7 @@ pub(super) async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
     let settings = JobFlags::of_parties(args.parties, args.title.clone());
     let spec = comparison([&args.old, &args.new], &settings)?;
-    let job = JobDraft::from(spec).resolve(Services::current(false))?;
-    let job = submit(&client, args.json, job, None, false).await?;
+    let job = submit(&client, args.json, &spec).await?;
     eprintln!(
         "Each party takes part with its new rows (`quorate party`). Then `quorate job result {}` shows which \
          model is better.",

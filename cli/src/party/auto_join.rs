@@ -237,7 +237,7 @@ impl Search<'_> {
             let mut jobs = self.party.running_jobs_after(after, PAGE).await?;
             let is_full = jobs.len() == PAGE;
             after = jobs.last().map(|job| job.job);
-            // An aggregator of an earlier version returns the same jobs for every page.
+            // A lying aggregator could repeat a page for ever.
             jobs.retain(|job| listed.insert(job.job));
             let has_more = is_full && !jobs.is_empty();
             jobs.retain(|job| !job.registers() && !self.news.lock().0.contains(&job.job));

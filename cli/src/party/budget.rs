@@ -20,7 +20,7 @@ pub(super) struct BudgetArgs {
     /// Store folder of the party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// New limit on the total epsilon of the data set, at delta 1e-6. Until it is set, jobs with `format = 2` stop at 10.
+    /// New limit on the total epsilon of the data set, at delta 1e-6. Until it is set, jobs stop at 10.
     /// It cannot exceed the limit of `quorate party decide`.
     #[arg(long, value_name = "EPSILON")]
     limit: Option<f64>,

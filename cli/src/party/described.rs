@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use quorate_client::api::RENAMED_KEYS;
+use quorate_client::api::name_job_key;
 use quorate_client::learn::identifiers::IdentifierKind;
 use quorate_protocols::internal::PaymentsKind;
 use quorate_protocols::text::is_printable;
@@ -250,8 +250,7 @@ fn collect(name: &str, value: &Value, found: &mut Vec<(String, String)>) {
         Value::Null => {}
         Value::Object(table) => {
             for (key, value) in table.iter().filter(|(key, _)| !ELSEWHERE.contains(&key.as_str())) {
-                let renamed = RENAMED_KEYS.iter().find(|(old, _)| old == key);
-                let key = &renamed.map_or_else(|| key.clone(), |(_, new)| (*new).to_owned());
+                let key = &name_job_key(key).to_owned();
                 let is_inner = INNER.contains(&key.as_str()) && value.is_object();
                 let path = match name {
                     _ if is_inner => name.to_owned(),

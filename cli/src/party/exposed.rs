@@ -23,7 +23,7 @@ pub(super) struct ExposedArgs {
     model: PathBuf,
     /// Table that this party supplied to the training.
     rows: PathBuf,
-    /// Name of this party in the training. Only a model with weights from a job without `format = 2` needs it.
+    /// Name of this party in the training. Only a linear model or network whose job chose its validation rows by position needs it.
     #[arg(long)]
     name: Option<String>,
     /// Column and value that mark the training rows, such as `trained=yes`, if the training had no validation rows.

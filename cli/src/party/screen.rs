@@ -151,7 +151,7 @@ impl ApprovalRequest {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::api::JobFile;
+    use quorate_client::api::JobSpec;
     use quorate_crypto::keys::{ExchangeKey, VerifyKey};
     use quorate_protocols::job::AuthorityKey;
     use serde_json::json;
@@ -167,7 +167,7 @@ mod tests {
     }
 
     fn request_at(job: &str, me: &str, authorities: &[&str]) -> ApprovalRequest {
-        let spec: JobFile = toml::from_str(job).unwrap();
+        let spec: JobSpec = toml::from_str(job).unwrap();
         let authority = |(key, own): (u8, &&str)| AuthorityKey {
             name: name(own),
             epoch: 0,

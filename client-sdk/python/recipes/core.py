@@ -127,7 +127,6 @@ def specify_job(
         rounds=rounds,
         parties=banks,
         privacy=None if is_exact else {"data_set": data_set, "epsilon": epsilon, "clip": CLIP},
-        settings={"format": 2},
         round_timeout_seconds=86_400,
     )
 

@@ -53,10 +53,9 @@ mod _core {
     use super::shards::{answer_request, check_sharded, decrypt_file, encrypt_file};
     #[pymodule_export]
     use super::specs::{
-        audit, choose_edition, choose_proof, comparison, continuation, declare_customer,
-        declare_weight, default_quorum, drift, evaluation, finding, infer, job_ranges, job_schema,
-        join, read_job, renamed_keys, settle_sealing, threshold, training, vertical_table,
-        workloads, written_tree_keys,
+        audit, comparison, continuation, declare_customer, declare_weight, default_quorum, drift,
+        evaluation, finding, foresee_job, infer, job_ranges, job_schema, join, read_job, threshold,
+        training, vertical_table, workloads,
     };
     #[pymodule_export]
     use super::waiting::stop_threads;

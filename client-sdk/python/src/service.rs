@@ -1,7 +1,7 @@
 //! A service as programs ask it.
 
 use pyo3::prelude::*;
-use quorate_client::api::JobFile;
+use quorate_client::api::JobSpec;
 use quorate_client::invitations::InvitationLine;
 use quorate_client::service::Service as Asked;
 use quorate_client::transport::CallError;
@@ -42,8 +42,7 @@ impl PyService {
     ) -> PyResult<String> {
         // A schema that names people or accounts stays here. The service finds all other faults.
         if let ("POST", "/v1/jobs", Some(body)) = (method, path, body)
-            && let Ok(job) = serde_json::from_str::<JobFile>(body)
-            && let Ok(spec) = job.into_spec()
+            && let Ok(spec) = serde_json::from_str::<JobSpec>(body)
         {
             spec.check_values().map_err(|rejection| of_party(py, &rejection.into()))?;
         }

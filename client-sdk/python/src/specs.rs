@@ -1,19 +1,14 @@
 //! Schemas, and job specifications whose defaults are the library's.
 
 use pyo3::prelude::*;
-use quorate_client::api::ServiceFeatures;
-use quorate_client::api::{JobFile, JobSpec, KeyCatalog, RENAMED_KEYS};
-use quorate_client::internal::{
-    JobDraft, Services, VerticalMember, VerticalRequest, choose_quorum, plan_vertical,
-    to_sparse_request,
-};
+use quorate_client::api::{JobSpec, KeyCatalog};
+use quorate_client::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
 use quorate_client::learn::data::{Hints, LeftOut};
 use quorate_client::learn::evaluate::drift::compare;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
-use quorate_client::learn::learner::{TrainingRequest, USUAL};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
@@ -25,12 +20,6 @@ use serde_json::json;
 
 use crate::errors::{misused, of_party, warn};
 use crate::frames::Frame;
-
-/// Returns the old and the standard name of each renamed job key.
-#[pyfunction]
-pub(crate) fn renamed_keys() -> Vec<(&'static str, &'static str)> {
-    RENAMED_KEYS.to_vec()
-}
 
 /// Returns the table, Python names and keys of every workload, as JSON.
 #[pyfunction]
@@ -179,7 +168,7 @@ pub(crate) fn job_schema(py: Python<'_>, file: &str) -> PyResult<String> {
 /// The job in a job file, as JSON, and a note if it looks for another class than the last one.
 #[pyfunction]
 pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<String>)> {
-    let written = JobFile::read(text).map_err(|error| misused(py, error))?;
+    let written = JobSpec::read(text).map_err(|error| misused(py, error))?;
     let mut job = written.clone();
     let positive = job.settle_positive().map_err(|rejection| misused(py, rejection))?;
     let note = positive.filter(|positive| positive.is_default && job != written);
@@ -187,62 +176,21 @@ pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<S
     Ok((job, note.map(|note| note.to_string())))
 }
 
-/// Returns the keys of a job file's `[boost]` that sealed trees keep, or `None` if it has no such table.
-#[pyfunction]
-pub(crate) fn written_tree_keys(text: &str) -> Option<Vec<&'static str>> {
-    Some(JobDraft::read(text).ok()?.boost?.list_chosen_keys())
-}
-
-/// Applies `format` and `sealed`. Returns the request without them, and a note if the trees are exact.
+/// Checks a request before it is sent, and returns a note if its trees will be exact.
 ///
-/// `written` lists the keys of `[boost]` that the author chose, if the others are defaults. `read_features` asks the
-/// aggregator, and returns its answer as JSON. With `prefers_rules`, private trees without an edition are rules.
+/// `count_authorities` asks the aggregator.
 #[pyfunction]
-#[pyo3(signature = (request, written, read_features, prefers_rules = false))]
-pub(crate) fn settle_sealing(
+pub(crate) fn foresee_job(
     py: Python<'_>,
-    request: String,
-    written: Option<Vec<String>>,
-    read_features: &Bound<'_, PyAny>,
-    prefers_rules: bool,
-) -> PyResult<(String, Option<String>)> {
-    let (Ok(mut draft), Ok(keys)) =
-        (serde_json::from_str::<JobDraft>(&request), serde_json::from_str(&request))
-    else {
-        // The aggregator reports the fault.
-        return Ok((request, None));
-    };
-    crate::errors::warn(py, draft.warn_of_merged_levels())?;
-    if let Some((trees, written)) = draft.trees_mut().zip(written) {
-        trees.keep_only(&written);
-        trees.prefers_rules = prefers_rules;
-    }
-    let features = match draft.has_trees() {
-        true => serde_json::from_str(&read_features.call0()?.extract::<String>()?),
-        false => Ok(ServiceFeatures::default()),
-    };
-    let sealed_edition = features.map_err(|error| misused(py, error))?.find_sealed_edition();
-    let services = Services { sealed_edition };
-    let (request, note) = to_sparse_request(keys, draft, services)
-        .map_err(|rejection| of_party(py, &rejection.into()))?;
-    Ok((request.to_string(), note))
-}
-
-/// Returns the default of `prove_bound`. `robust` is the value of that key as JSON, or `null`.
-#[pyfunction]
-#[pyo3(signature = (scheme, robust))]
-pub(crate) fn choose_proof(py: Python<'_>, scheme: Option<&str>, robust: &str) -> PyResult<bool> {
-    let robust = serde_json::from_str(robust).map_err(|error| misused(py, error))?;
-    Ok(JobSpec::choose_proof(scheme, robust))
-}
-
-/// Returns the default `edition` for the table `[boost]`, given as JSON, or `None` to leave the key out.
-///
-/// An invalid table gets no edition. Its error is reported when the job is created.
-#[pyfunction]
-#[pyo3(signature = (scheme, table))]
-pub(crate) fn choose_edition(scheme: Option<&str>, table: &str) -> Option<u8> {
-    JobFile::choose_edition(scheme, &serde_json::from_str(table).ok()?)
+    request: &str,
+    count_authorities: &Bound<'_, PyAny>,
+) -> PyResult<Option<String>> {
+    // The aggregator reports the fault.
+    let Ok(spec) = serde_json::from_str::<JobSpec>(request) else { return Ok(None) };
+    warn(py, spec.warn_of_merged_levels())?;
+    let authorities = if spec.has_trees() { count_authorities.call0()?.extract()? } else { 1 };
+    let job = spec.resolve(authorities).map_err(|rejection| of_party(py, &rejection.into()))?;
+    Ok(job.warn_of_exact_trees())
 }
 
 /// A job that trains a model on tables with this schema, as JSON.
@@ -255,11 +203,6 @@ pub(crate) fn training(
 ) -> PyResult<String> {
     let schema: Schema = serde_json::from_str(schema).map_err(|error| misused(py, error))?;
     let title = format!("predict {}", schema.target);
-    if let Some(usual) = USUAL.iter().find(|usual| usual.name == model && model == "boost") {
-        let request = TrainingRequest { parties, of_all: true, rounds: None, by: Vec::new() };
-        let spec = JobSpec::of_workload(&title, parties, (usual.workload)(schema, &request));
-        return serde_json::to_string(&spec).map_err(|error| misused(py, error));
-    }
     let model = match model {
         "logistic" => ModelSpec::LOGISTIC,
         "svm" => ModelSpec::Svm { l2: 1e-3 },
@@ -311,7 +254,7 @@ fn read_shareable(py: Python<'_>, text: &str) -> PyResult<ModelDocument> {
 pub(crate) fn comparison(py: Python<'_>, old: &str, new: &str) -> PyResult<String> {
     let (old, new) = (read_shareable(py, old)?, read_shareable(py, new)?);
     let workload = compared(&old, &new).map_err(|error| misused(py, error))?;
-    let spec = JobFile::of_workload("comparison", 2, workload);
+    let spec = JobSpec::of_workload("comparison", 2, workload);
     serde_json::to_string(&spec).map_err(|error| misused(py, error))
 }
 

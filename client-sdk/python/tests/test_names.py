@@ -1,4 +1,4 @@
-"""Arrays and columns are matched by name, and job keys have standard and old names."""
+"""Arrays and columns are matched by name."""
 
 import json
 from collections import namedtuple
@@ -114,39 +114,11 @@ def test_federated_matches_columns_by_name(estimator):
     assert np.allclose(scores[0], scores[1]) and np.allclose(scores[0], scores[2])
 
 
-def test_an_aggregator_without_match_names_gets_a_plain_job(q, monkeypatch):
-    ask = q.aggregator._ask
-
-    def released(method, path, body=None):
-        return ask(method, path, body and body.replace("match_names", "unknown_key"))
-
-    monkeypatch.setattr(q.aggregator, "_ask", released)
-    with pytest.warns(UserWarning, match="match_names"):
-        job = q.create(quorate.Sum(dim=1, max_abs=1, parties=3))
-    assert not q.parties[0].open(job).matches_names
-    with pytest.raises(quorate.Refused):
-        q.create(quorate.Sum(dim=1, max_abs=1, parties=3, match_names=True))
-
-
-def test_standard_and_old_arguments_give_the_old_keys():
-    new = quorate.Average(dim=1, parties=3, round_timeout_seconds=8, modulus_bits=32)
-    old = quorate.Average(dim=1, parties=3, collect_seconds=8, settings={"ring": 32})
-    assert new.to_dict() == old.to_dict()
-    assert (new.to_dict()["collect_seconds"], new.to_dict()["ring"], new.clip) == (8, 32, 64.0)
-    assert replace(new, collect_seconds=9).collect_seconds == 9
-
-    frame = pd.DataFrame({"x": np.linspace(0, 1, 200), "y": [0, 1] * 100})
-    schema = quorate.Schema.infer(frame, "y")
-    trees = quorate.Boost(schema, parties=3, validation_fraction=0.2, subsample=0.5, colsample=0.25)
-    options = {"row_share": 0.5, "column_share": 0.25}
-    assert (
-        trees.to_dict() == quorate.Boost(schema, parties=3, held_out=0.2, options=options).to_dict()
-    )
-    assert "sample" not in json.dumps(trees.to_dict())
-    with pytest.raises(ValueError, match="remove ring"):
-        quorate.Sum(
-            dim=1, max_abs=1, parties=3, settings={"ring": 32, "modulus_bits": 64}
-        ).to_dict()
+def test_arguments_become_the_keys_of_a_job_file():
+    mean = quorate.Average(dim=1, parties=3, round_timeout_seconds=8, modulus_bits=32)
+    assert (mean.to_dict()["round_timeout_seconds"], mean.to_dict()["modulus_bits"]) == (8, 32)
+    assert mean.clip == 64.0
+    assert replace(mean, round_timeout_seconds=9).round_timeout_seconds == 9
 
 
 @pytest.mark.parametrize("make", [pl.DataFrame, pa.table, pa.record_batch])

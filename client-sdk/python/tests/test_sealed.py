@@ -50,9 +50,8 @@ def test_trees_are_sealed_by_default_and_arguments_win(tmp_path):
         _, trees, [note] = train(q, replace(spec, sealed=False))
         assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 1.0)
         assert "rebuild the rows of a rare class" in note
-        _, trees, [note] = train(q, write_file(tmp_path / "old.toml", ""))
-        assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 0.0)
-        assert "to get sealed trees, add format = 2, whose defaults are" in note
+        _, trees, said = train(q, write_file(tmp_path / "plain.toml", ""))
+        assert ({key: trees[key] for key in keys}, said) == (expected, [])
 
         ranges = {"trees": [2, 3]}
         job = q.create(quorate.Tune(spec, tries=4, parties=3, options={"ranges": ranges}))
@@ -72,15 +71,15 @@ def test_one_authority_gives_exact_trees_unless_sealing_is_demanded():
         assert failure.value.code == "BAD_MANIFEST"
 
 
-def test_epsilon_gives_private_rules_that_continue_and_a_file_keeps_its_trees(tmp_path):
+def test_epsilon_gives_private_rules_that_continue_also_from_a_file(tmp_path):
     spec = quorate.Boost(SCHEMA, trees=2, depth=2, epsilon=4, data_set="year", parties=3)
     with quorate.local(parties=3) as q:
         model, trees, said = train(q, spec)
         assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (9, 0.4, 1.0, [])
         model, trees, _ = train(q, quorate.Continue(model, epsilon=1, parties=3))
         assert (trees["trees"], model.document["noise"]["data_set"]) == (10, "year")
-        privacy = 'format = 2\nprivacy = { data_set = "file", epsilon = 1.0 }'
-        assert train(q, write_file(tmp_path / "job.toml", privacy))[1]["edition"] == 7
+        privacy = 'privacy = { data_set = "file", epsilon = 1.0 }'
+        assert train(q, write_file(tmp_path / "job.toml", privacy))[1]["edition"] == 9
         _, trees, [note] = train(q, replace(spec, options={"splits": "best"}))
         assert (trees["edition"], note.endswith("remove splits")) == (2, True)
 

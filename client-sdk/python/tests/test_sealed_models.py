@@ -58,7 +58,8 @@ def test_a_bank_can_require_sealed_trees_or_verified_totals(tmp_path, demand):
     rows = make_rows()
     schema = quorate.Schema.infer(rows, "fraud")
     with quorate.local(parties=3) as q:
-        weaker = {"sealed": False} if demand == "require_sealed" else {"options": {"edition": 5}}
+        scheme = "pad" if demand == "require_sealed" else "secagg-plus"
+        weaker = {"sealed": False, "settings": {"scheme": scheme}}
         job = q.create(quorate.Boost(schema, parties=3, trees=2, **weaker))
         services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
         bank = quorate.Party(tmp_path / "bank", name="bank", **{demand: True}, **services)

@@ -36,7 +36,9 @@ def test_three_parties_train_over_their_columns():
     }
     columns["lender"].append("default")
     with quorate.local(["bureau", "lender", "network"]) as q:
-        job = q.create(quorate.Vertical(spec, parties=3, quorum=2, settings={"grace_seconds": 60}))
+        job = q.create(
+            quorate.Vertical(spec, parties=3, quorum=2, settings={"straggler_grace_seconds": 60})
+        )
 
         def part(party):
             own = rows[["id", *columns[party.name]]].sample(frac=1, random_state=party.index)
@@ -71,7 +73,9 @@ def test_each_party_keeps_its_trees_as_xgboost_reads_them():
     rows["default"] = [str(label) if row < 800 else None for row, label in enumerate(late)]
     columns["lender"].append("default")
     with quorate.local(["bureau", "lender", "network"]) as q:
-        job = q.create(quorate.Vertical(spec, parties=3, quorum=2, settings={"grace_seconds": 60}))
+        job = q.create(
+            quorate.Vertical(spec, parties=3, quorum=2, settings={"straggler_grace_seconds": 60})
+        )
         bureau, lender, _ = q.run(
             lambda party: party.open(job).vertical(rows[["id", *columns[party.name]]], reasons=True)
         )

@@ -8,9 +8,9 @@ mod verdict;
 
 use quorate_protocols::job::AuthorityKey;
 use quorate_protocols::round::party::PartyJob;
-use quorate_protocols::wire::{Name, decode, encode};
+use quorate_protocols::wire::{decode, encode};
 use quorate_runtime::internal::LossReport;
-use quorate_runtime::internal::joining::{KnownJobs, PIN, UnlistedJobs};
+use quorate_runtime::internal::joining::PIN;
 use serde::de::DeserializeOwned;
 
 use self::verdict::{AuthorityMemory, Excuses, Forgotten, PastJob};
@@ -129,23 +129,17 @@ pub(crate) async fn check_known_jobs(
     let mut is_final = true;
     for authority in authorities {
         let recovered_epoch = recovered.contains(&&authority.key).then_some(authority.key.epoch);
-        let report: Option<LossReport> = fetch(http, authority, "losses").await?;
-        is_final &= report.as_ref().is_some_and(|report| !report.is_closed);
-        let report = report.map(|report| report.to_clock(now_ms()));
-        match fetch(http, authority, "jobs").await? {
-            Some(jobs) => {
-                let memory = read_memory(&authority.key.name, jobs, report, closed);
-                memories.push(AuthorityMemory { recovered_epoch, ..memory });
-            }
-            None if inherited.is_none() => return Ok(()),
-            None => {
-                let name = &authority.key.name;
-                let why = format!(
-                    "authority {name} cannot list its jobs; ask its operator to upgrade it"
-                );
-                return Err(PartyError::Config(why));
-            }
-        }
+        let report: LossReport = fetch(http, authority, "losses").await?;
+        is_final &= !report.is_closed;
+        let report = report.to_clock(now_ms());
+        memories.push(AuthorityMemory {
+            name: authority.key.name.clone(),
+            recovered_epoch,
+            jobs: fetch(http, authority, "jobs").await?,
+            is_undecided: report.is_closed && closed == ClosedHistory::Passes,
+            accepted: report.accepted,
+            unlisted_before_ms: report.unlisted_before_ms,
+        });
     }
     let mut jobs = list_past_jobs(store).await?;
     for job in jobs.iter_mut().filter(|job| job.uploads > job.rounds) {
@@ -154,7 +148,7 @@ pub(crate) async fn check_known_jobs(
     }
     let inherited = inherited.unwrap_or_default();
     excuses.apply(&jobs, &inherited, &memories).map_err(describe)?;
-    // Otherwise the next job checks again, because an operator has yet to decide or to upgrade.
+    // Otherwise the next job checks again, because an operator has yet to decide.
     if is_final {
         store.commit(Batch::new().put_record(PIN, CHECKED, encode(&(current, excuses)))).await?;
     }
@@ -182,41 +176,14 @@ fn describe(forgotten: Forgotten) -> PartyError {
     ))
 }
 
-/// Returns what an authority remembers. Version 0.8.0 has no `report`, and does not say when it lost or accepted what.
-fn read_memory(
-    name: &Name,
-    jobs: KnownJobs,
-    report: Option<LossReport>,
-    closed: ClosedHistory,
-) -> AuthorityMemory {
-    let is_undecided = match &report {
-        Some(report) => report.is_closed && closed == ClosedHistory::Passes,
-        None => jobs.unlisted == UnlistedJobs::Waived,
-    };
-    let report = report.unwrap_or_else(|| LossReport {
-        unlisted_before_ms: (jobs.unlisted == UnlistedJobs::Reviewed).then_some(u64::MAX),
-        ..LossReport::default()
-    });
-    AuthorityMemory {
-        name: name.clone(),
-        recovered_epoch: None,
-        jobs,
-        accepted: report.accepted,
-        unlisted_before_ms: report.unlisted_before_ms,
-        is_undecided,
-    }
-}
-
-/// Returns the answer of `GET /v1/authority/{route}`, or `None` if the authority's version lacks it.
+/// Returns the answer of `GET /v1/authority/{route}`.
 async fn fetch<T: DeserializeOwned>(
     http: &Transport,
     authority: &PinnedAuthority,
     route: &str,
-) -> Result<Option<T>, CallError> {
+) -> Result<T, CallError> {
     let peer = format!("authority {}", authority.key.name);
     let ask = Ask::get(format!("{}/v1/authority/{route}", authority.url));
-    match http.insist(&peer, &ask, MAX_JOBS_BYTES).await {
-        Err(CallError::Refused { status: 404, .. }) => Ok(None),
-        answer => decode(&answer?).map(Some).map_err(|why| CallError::bad_answer(&peer, &why)),
-    }
+    let answer = http.insist(&peer, &ask, MAX_JOBS_BYTES).await?;
+    decode(&answer).map_err(|why| CallError::bad_answer(&peer, &why))
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::api::{
     AggregatorInfo, FrozenRound, Hex32, JobCreated, JobSpec, JobStatus, MAX_JSON_BYTES, PartyView,
-    RoundReport, ServiceFeatures,
+    RoundReport,
 };
 use crate::blob::{Blob, BlobInfo};
 use crate::service::Service;
@@ -84,17 +84,6 @@ impl AggregatorClient {
     /// When the aggregator refuses, with its reason, cannot be reached, or is not ready in time.
     pub async fn create(&self, spec: &JobSpec) -> anyhow::Result<Hex32> {
         self.wait_until_ready().await?;
-        // An aggregator before 0.6.0 would take a later edition for exact trees.
-        if let Some(trees) =
-            spec.boost.as_ref().filter(|trees| trees.is_blurred() || trees.is_private())
-        {
-            let features: ServiceFeatures = self.service.json("/v1/aggregator").await?;
-            ensure!(
-                features.find_sealed_edition() >= Some(trees.edition),
-                "the services cannot seal trees of edition {}; upgrade them, and use two authorities",
-                trees.edition
-            );
-        }
         let created = self.service.post("/v1/jobs", serde_json::to_vec(spec)?).await;
         let created: JobCreated = created.context("the job was not created")?;
         Ok(created.job)

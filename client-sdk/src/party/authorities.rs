@@ -26,8 +26,6 @@ pub(super) struct Meeting<'a> {
     pub(super) aggregator_url: &'a str,
     /// The aggregator's tenant.
     pub(super) tenant: &'a Name,
-    /// Whether the aggregator takes headers with an extension.
-    pub(super) needs_extensions: bool,
 }
 
 /// An authority's time, which was read after the party's `sent_ms`.
@@ -51,17 +49,10 @@ impl Meeting<'_> {
         let Self { store, http, party, tenant, .. } = *self;
         let mut authorities = Vec::new();
         let mut clocks = Vec::new();
-        let mut marks_small_changes = true;
         for url in urls {
             let sent_ms = now_ms();
-            let (authority, clock, taken) = keys::meet_and_ask(store, http, url).await?;
+            let (authority, clock) = keys::meet_authority(store, http, url).await?;
             let name = &authority.key.name;
-            if self.needs_extensions && !taken.takes_extensions() {
-                return Err(PartyError::Config(format!(
-                    "authority {name} runs an older version than the aggregator and this party, and would refuse this party's \
-                     submissions: upgrade it first"
-                )));
-            }
             if authority.tenant != *tenant {
                 let why = format!(
                     "authority {name} serves tenant {}, the aggregator {tenant}",
@@ -69,7 +60,6 @@ impl Meeting<'_> {
                 );
                 return Err(PartyError::Config(why));
             }
-            marks_small_changes &= taken.submit_header >= 3;
             clocks.extend(clock.map(|their_ms| ClockReading {
                 peer: name.to_string(),
                 sent_ms,
@@ -83,7 +73,7 @@ impl Meeting<'_> {
             check_known_jobs(store, http, self.aggregator_url, &authorities, ClosedHistory::Passes)
                 .await?;
         }
-        Ok(Enrolment { keys, authorities, contact: Contact::Made { marks_small_changes }, clocks })
+        Ok(Enrolment { keys, authorities, contact: Contact::Made, clocks })
     }
 
     /// Returns the stored enrolment if an authority does not answer, so that the party can still fetch a finished job's results.
@@ -168,7 +158,6 @@ impl PartyCore {
                 party: &self.name,
                 aggregator_url: &self.aggregator_url,
                 tenant: &self.tenant,
-                needs_extensions: self.takes_extensions(),
             };
             let urls =
                 Vec::from_iter(self.trusted().authorities.iter().map(|known| known.url.clone()));

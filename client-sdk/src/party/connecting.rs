@@ -20,7 +20,6 @@ use super::tag_keys::TagKeys;
 use super::trusted::{Trusted, TrustedAuthorities};
 use crate::accountant::Accountant;
 use crate::address::service_address;
-use crate::api::ServiceAnswer;
 use crate::decision::Decision;
 use crate::invitations::KnownService;
 use crate::store::StoreOptions;
@@ -118,8 +117,7 @@ impl PartySettings {
         keys::pin_party(&store, &config.name).await?;
         store.seal_inputs().await?;
         let listed = joining::trust(&store, &http).await?;
-        let ServiceAnswer { info: aggregator, accepts } =
-            keys::meet_and_ask_aggregator(&store, &http, &aggregator_url).await?;
+        let aggregator = keys::meet_aggregator(&store, &http, &aggregator_url).await?;
         if config.tenant.as_ref().is_some_and(|tenant| *tenant != aggregator.tenant) {
             let other = format!("the aggregator serves tenant {}", aggregator.tenant);
             return Err(PartyError::Config(other));
@@ -139,7 +137,6 @@ impl PartySettings {
             party: &config.name,
             aggregator_url: &aggregator_url,
             tenant: &aggregator.tenant,
-            needs_extensions: accepts.takes_extensions(),
         };
         let Enrolment { keys, authorities, contact, clocks } = match meeting.recall(&urls).await? {
             Some(stored) => stored,
@@ -175,7 +172,6 @@ impl PartySettings {
             noise_seed: config.noise_seed,
             replayable: config.replayable,
             events,
-            extends: AtomicBool::new(true),
             scorer_turn: tokio::sync::Mutex::default(),
             knows_of_queries: AtomicBool::new(false),
             tag_keys: TagKeys::default(),
@@ -183,7 +179,6 @@ impl PartySettings {
             running: RunningJobs::default(),
             last_package: tokio::sync::Mutex::default(),
         };
-        inner.accept(accepts);
         inner.check_clocks(&clocks);
         inner.report(&PartyEvent::Connected { party: inner.name.clone(), epoch: inner.keys.epoch });
         inner.erase_ended_jobs().await;

@@ -24,6 +24,7 @@ use super::job::JoinedJob;
 use super::recomputing::HeldVectors;
 use super::records::keep;
 use super::reuse_guard::{NUMBERS, Use};
+use super::totals::reject_untagged;
 use super::training::{Plaintext, RoundPlaintext, Void};
 use super::{PartyError, PartyEvent};
 use crate::blob::{BRIEF_BYTES, Blob, BlobReader, WipedBytes};
@@ -77,10 +78,11 @@ impl Contributor {
             self.open = Some((label, false));
             return Ok(label);
         }
+        job.manifest.check_runnable()?;
         if let Some(terms) = SearchTerms::of(&job.manifest, job.machine.next_round(), model) {
             job.machine.announce(&terms.announce());
-        } else if !job.manifest.is_tagged(&fields) {
-            job.check_may_lack_tags(fields.round).await?;
+        } else if job.manifest.allows_tags() && !job.manifest.is_tagged(&fields) {
+            return Err(reject_untagged(fields.round).into());
         }
         let rejection = job.apply(RoundPartyEvent::Open(open.clone()), Batch::new()).await?;
         job.forget_counted(&open.peek()?).await?;
@@ -227,16 +229,15 @@ impl Contributor {
     ) -> Result<(RoundPartyEvent, Batch, PartyEvent), PartyError> {
         let start = Instant::now();
         let extension = job.extension().await?;
-        let is_extended = extension.is_some();
         self.held.ciphertext =
-            self.encrypt_held(job, round, (label, nonce), plaintext, is_extended).await?;
+            self.encrypt_held(job, round, (label, nonce), plaintext, true).await?;
         // Where no key of a single attempt is needed for it, a ciphertext in memory is made again after a restart instead of
         // being stored: see [`Contributor::load_ciphertext`].
         let (ciphertext, rows) =
             match self.held.ciphertext.as_ref().map(|held| bulk_ref(held.bulk())) {
                 Some(held) => (held, Batch::new()),
                 None => {
-                    let blob = job.encrypt(round, label, nonce, plaintext, is_extended).await?;
+                    let blob = job.encrypt(round, label, nonce, plaintext, true).await?;
                     job.have_at_hand(&blob);
                     let rows = match blob.whole() {
                         Some(_) if !job.manifest.makes_keys() => Batch::new(),
@@ -245,10 +246,7 @@ impl Contributor {
                     (bulk_ref(&blob), rows)
                 }
             };
-        let event = match extension {
-            Some(extension) => RoundPartyEvent::SealedWith { label, ciphertext, extension },
-            None => RoundPartyEvent::Sealed { label, ciphertext },
-        };
+        let event = RoundPartyEvent::SealedWith { label, ciphertext, extension };
         let (bytes, ms) = (ciphertext.len, elapsed_ms(start));
         Ok((event, rows, PartyEvent::Sealed { round, bytes, ms }))
     }
@@ -363,7 +361,6 @@ impl Contributor {
             }
             // Too late, or not wanted: the next attempt or result will tell.
             CallReply::Refused => {
-                job.party.ask_accepted().await?;
                 job.party.ask_in(&job.admitted).await?;
                 return Ok(false);
             }

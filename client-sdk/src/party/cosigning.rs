@@ -243,7 +243,7 @@ impl JobCosigner<'_> {
             Ok(Err(PartyError::Refused(fork))) if fork.code == Code::LogForked => {
                 return Err(fork.into());
             }
-            // Earlier versions have no log, and a job that ended early may not know this party.
+            // A job that ended early may not know this party.
             Ok(Err(PartyError::Call(CallError::Refused { status: 403 | 404, .. })))
                 if !is_required =>
             {

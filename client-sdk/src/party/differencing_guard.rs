@@ -1,7 +1,7 @@
 //! With whom this party gave exact counts of a data set. Two such sums, of sets that differ in one party, show that
 //! party's table by subtraction, whatever else was asked for: so a data set is counted with one set of parties, in all
 //! jobs, unless its owner agrees to another. This holds for jobs that are not guarded: those that a party
-//! joined with an earlier version, or whose aggregator runs one.
+//! joined with an earlier version.
 
 use quorate_protocols::round::messages::{ResultRecord, RoundOpen};
 use quorate_protocols::round::never_opened;

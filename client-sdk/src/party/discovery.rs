@@ -42,8 +42,7 @@ impl Party {
 
     /// Returns the manifests of several jobs, with one request for up to [`MAX_OFFERS`] jobs.
     ///
-    /// A job is missing if it is unknown, not approved or not for this party; [`Party::manifest`] returns the reason. All jobs
-    /// are missing at an aggregator of an earlier version.
+    /// A job is missing if it is unknown, not approved or not for this party; [`Party::manifest`] returns the reason.
     ///
     /// # Errors
     /// [`PartyError::Call`].
@@ -161,20 +160,13 @@ impl Party {
     pub async fn offer(&self, jobs: &[Hex32]) -> Result<Option<Hex32>, PartyError> {
         let peer = AGGREGATOR;
         let jobs: Vec<Hex32> = jobs.iter().take(MAX_OFFERS).copied().collect();
-        let first = jobs.first().copied();
         let offer = Offer { party: self.inner.name.clone(), jobs };
         let body = serde_json::to_vec(&offer)
             .map_err(|error| PartyError::Config(format!("cannot offer to join jobs: {error}")))?;
         let ask = Ask::post(format!("{}/v1/offers", self.inner.aggregator_url), body);
-        match self.inner.http.insist(peer, &ask, MAX_JSON_BYTES).await {
-            // An aggregator of an earlier version brings nobody together.
-            Err(CallError::Refused { status: 404 | 405, .. }) => Ok(first),
-            answer => {
-                let offered: Offered =
-                    from_json(&answer?).map_err(|e| CallError::bad_answer(peer, &e))?;
-                Ok(offered.job)
-            }
-        }
+        let answer = self.inner.http.insist(peer, &ask, MAX_JSON_BYTES).await?;
+        let offered: Offered = from_json(&answer).map_err(|e| CallError::bad_answer(peer, &e))?;
+        Ok(offered.job)
     }
 
     /// Reports an event beside those of this party's runs, to the same receiver.

@@ -17,10 +17,6 @@ impl PartyError {
     /// The code with which the party leaves the job, if starting it again as it is would end alike.
     pub(super) fn parting(&self) -> Option<Code> {
         match self {
-            // Earlier versions of the aggregator cannot decode these codes.
-            Self::Refused(why) if matches!(why.code, Code::LogForked | Code::LogUnseen) => {
-                Some(Code::PartyLeft)
-            }
             // The newest copy of the store may be taking part.
             Self::Refused(why) if why.code == Code::StoreRolledBack => None,
             Self::Refused(rejection) => Some(rejection.code),

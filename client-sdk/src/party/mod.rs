@@ -147,15 +147,10 @@ impl Party {
     /// # Errors
     /// [`PartyError::Call`].
     pub async fn running_jobs(&self) -> Result<Vec<JobStatus>, PartyError> {
-        let mut jobs = self.list("?running=true").await?;
-        // An aggregator of an earlier version tells all.
-        jobs.retain(|job| job.outcome.is_none());
-        Ok(jobs)
+        self.list("?running=true").await
     }
 
     /// Returns up to `limit` running jobs that are younger than the job `after`, oldest first.
-    ///
-    /// An aggregator of an earlier version ignores both arguments and returns all running jobs.
     ///
     /// # Errors
     /// [`PartyError::Call`].
@@ -165,9 +160,7 @@ impl Party {
         limit: usize,
     ) -> Result<Vec<JobStatus>, PartyError> {
         let after = after.map(|job| format!("&after={job}")).unwrap_or_default();
-        let mut jobs = self.list(&format!("?running=true&limit={limit}{after}")).await?;
-        jobs.retain(|job| job.outcome.is_none());
-        Ok(jobs)
+        self.list(&format!("?running=true&limit={limit}{after}")).await
     }
 
     async fn list(&self, query: &str) -> Result<Vec<JobStatus>, PartyError> {
@@ -398,7 +391,6 @@ impl Party {
         // The model is whole without these figures, which the aggregator computes.
         if let Ok(status) = self.status(job).await {
             let id = Hex32::from(job).to_string();
-            // An aggregator of an earlier version compares no tables.
             model.add_status(&status, self.inner.companions(&id).await.unwrap_or_default());
         }
         for detail in

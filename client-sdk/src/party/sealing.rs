@@ -6,7 +6,6 @@ use quorate_models::internal::Remark;
 use quorate_protocols::internal::TreeKind;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
-use quorate_protocols::sealed::EXACT_VALUES_REVEAL;
 use quorate_protocols::workload::Workload;
 
 use super::finding::TableFinding;
@@ -31,16 +30,10 @@ impl PartyCore {
             let detail = "these trees are not sealed, so the aggregator, the job's creator and every party can rebuild the \
                 rows of a rare class, such as frauds, from the job's sums";
             self.report(&PartyEvent::DataNote { detail: detail.to_owned() });
-        } else if manifest.workload.opens_exact_values() {
-            let detail = format!(
-                "{EXACT_VALUES_REVEAL}, and no party can verify them; `quorate party decide` rejects such jobs"
-            );
-            self.report(&PartyEvent::DataNote { detail });
         } else if let Some(risk) =
             manifest.workload.tree_kind().and_then(TreeKind::describe_replaced)
         {
-            let detail =
-                format!("{risk}; ask for a new model from upgraded services, without an edition");
+            let detail = format!("{risk}; train a new model");
             self.report(&PartyEvent::DataNote { detail });
         } else if self.shows_severities(manifest)
             && !self.knows_of_queries.swap(true, Ordering::Relaxed)

@@ -1,12 +1,11 @@
 //! Implements a party's state, which all its jobs share. The other files add methods to it.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, RwLock};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use quorate_crypto::keys::VerifyKey;
-use quorate_protocols::internal::SALT_HEADER;
 use quorate_protocols::job::RosterEntry;
 use quorate_protocols::machine::{AuditEvent, Output};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -24,11 +23,10 @@ use super::running_jobs::RunningJobs;
 use super::tag_keys::TagKeys;
 use super::trusted::TrustedAuthorities;
 use crate::accountant::{Accountant, BudgetError};
-use crate::api::{AcceptedSubmissions, Hex32};
+use crate::api::Hex32;
 use crate::clock::now_ms;
 use crate::host::{Host, RoleStep};
 use crate::identity::StoredIdentity;
-use crate::keys;
 use crate::machine::{Recorder, log_line, rejected};
 use crate::store::{Batch, Store};
 use crate::transport::{Ask, Transport};
@@ -77,8 +75,6 @@ pub(super) struct PartyCore {
     pub(super) noise_seed: Option<[u8; 32]>,
     pub(super) replayable: bool,
     pub(super) events: Arc<LogThrottle>,
-    /// Whether the aggregator takes headers with an extension.
-    pub(super) extends: AtomicBool,
     /// Whether the owner has heard what queries reveal. A standing scorer would repeat that with every job.
     pub(super) knows_of_queries: AtomicBool,
     pub(super) tag_keys: TagKeys,
@@ -109,35 +105,9 @@ impl PartyCore {
         self.events.say(event);
     }
 
-    /// Whether the aggregator takes headers with an extension.
-    pub(super) fn takes_extensions(&self) -> bool {
-        self.extends.load(Ordering::Relaxed)
-    }
-
     /// Whether the owner agrees that others may learn this party's own figures.
     pub(super) fn is_seen_alone(&self) -> bool {
         self.rules().is_seen_alone()
-    }
-
-    /// Asks the aggregator what it accepts: another version may have taken its place.
-    pub(super) async fn ask_accepted(&self) -> Result<(), PartyError> {
-        let answer = keys::ask_aggregator(&self.http, &self.aggregator_url).await?;
-        self.accept(answer.accepts);
-        Ok(())
-    }
-
-    /// # Security
-    /// An aggregator can falsely report an old version. The hash of a ciphertext then helps only
-    /// all authorities together, and with the aggregator they can read everything anyway.
-    /// [`PartyCore::check_downgrade`] protects the versions of tables.
-    pub(super) fn accept(&self, accepts: AcceptedSubmissions) {
-        let extends = accepts.takes_extensions();
-        if self.extends.swap(extends, Ordering::Relaxed) && !extends {
-            tracing::warn!(
-                "the aggregator runs an older version: the authorities together could test guesses of this party's \
-                 numbers. Ask its operator to upgrade it"
-            );
-        }
     }
 
     pub(super) fn job_url(&self, job: &Hex32) -> String {
@@ -221,7 +191,6 @@ impl PartyCore {
         let key = self.find_tag_key(job, manifest).await?;
         let offer = key.map(|key| format!("?tag_key={}", key.id())).unwrap_or_default();
         let ask = Ask::post(format!("{}/parties{offer}", self.job_url(job)), join);
-        let ask = ask.with_header(SALT_HEADER, "1".to_owned());
         match self.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
             // The job is over, as the next view will say.
             Err(error) if error.is(Code::WrongState) => Ok(()),

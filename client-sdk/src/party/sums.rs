@@ -331,7 +331,7 @@ impl AcceptedResults {
                     Some((DOUBTED, "compare the result's hash with another party's"))
                 }
                 None if manifest.allows_tags() && !manifest.is_checked() => {
-                    Some((UNTAGGED, "upgrade all roles"))
+                    Some((UNTAGGED, "compare the result's hash with another party's"))
                 }
                 _ => None,
             };

@@ -20,7 +20,6 @@ use super::differencing_guard::COUNTED;
 use super::job::JoinedJob;
 use super::records::MACHINE;
 use super::state::AGGREGATOR;
-use super::trusted::Contact;
 use super::{DEFAULT_DATA_SET, PartyCore, PartyError, PartyEvent};
 use crate::accountant::Accountant;
 use crate::api::{GivenDataSet, JobCompanions, JobStatus, MAX_JSON_BYTES, from_json};
@@ -57,7 +56,6 @@ impl PartyCore {
     /// Whether the authorities compare a job's tables with those of earlier sums. Jobs that this party joined with an earlier
     /// version end by its rules.
     pub(super) async fn is_guarded(&self, manifest: &Manifest) -> Result<bool, PartyError> {
-        self.check_version_fits(manifest)?;
         let job = manifest.hash().to_string();
         if !manifest.needs_companions() {
             return Ok(false);
@@ -65,10 +63,7 @@ impl PartyCore {
         if self.store.has_machine(&job).await? {
             return Ok(self.store.get_record(GIVEN, &job).await?.is_some());
         }
-        if !self.takes_extensions() && self.has_history().await? {
-            self.check_downgrade()?;
-        }
-        Ok(self.takes_extensions())
+        Ok(true)
     }
 
     /// Returns whether the store remembers a table of this data set.
@@ -76,36 +71,6 @@ impl PartyCore {
         let name = self.data_set.as_str();
         let records = self.store.get_records(&[(HISTORY, name), (TABLES, name)]).await?;
         Ok(records.iter().any(Option::is_some))
-    }
-
-    /// Rejects an aggregator that cannot forward table versions, unless the owner agrees that changes may show.
-    ///
-    /// # Security
-    /// The aggregator reports its own version. Without this check, it could switch the differencing guard off.
-    fn check_downgrade(&self) -> Result<(), PartyError> {
-        if self.is_seen_alone() {
-            return Ok(());
-        }
-        let why = "the aggregator reports an older version than in this party's earlier jobs, so the authorities cannot protect \
-                   changes of the table; ask its operator to upgrade it, or accept the risk with --seen-alone";
-        Err(PartyError::Config(why.to_owned()))
-    }
-
-    /// Rejects an aggregator that claims to be too old for table versions, but runs a job that no such version knows.
-    ///
-    /// # Security
-    /// The false claim would switch off the differencing guard, and the blind that hides a ciphertext's hash from the authorities.
-    fn check_version_fits(&self, manifest: &Manifest) -> Result<(), PartyError> {
-        let workload = &manifest.workload;
-        let is_recent = manifest.proves_bound()
-            || workload.scaling().is_some()
-            || workload.has_staggered_trees();
-        if self.takes_extensions() || !is_recent {
-            return Ok(());
-        }
-        let why = "the aggregator reports a version that cannot run a job with prove_bound, scaling or boosted trees of \
-                   edition 3 or 4, so the authorities cannot protect this party's data; report this to its operator";
-        Err(PartyError::Config(why.to_owned()))
     }
 
     /// The write that marks a job as guarded when this party joins it.
@@ -195,8 +160,6 @@ impl PartyCore {
             has_earlier_tables: has_earlier_tables && next > 0,
             restored_ms: restored.flatten().filter(|_| next > 0).unwrap_or(0),
             hides_records,
-            marks_small_changes: self.trusted().contact
-                == Contact::Made { marks_small_changes: true },
         })
     }
 
@@ -285,9 +248,8 @@ pub(super) fn ended(job: &str) -> Batch {
 }
 
 impl JoinedJob<'_> {
-    /// What this party says beside the headers of its submissions, if the aggregator takes it.
-    pub(super) async fn extension(&mut self) -> Result<Option<SubmitExtension>, PartyError> {
-        self.party.check_version_fits(&self.manifest)?;
+    /// What this party says beside the headers of its submissions.
+    pub(super) async fn extension(&mut self) -> Result<SubmitExtension, PartyError> {
         let seen_alone = self.party.is_seen_alone();
         let is_read = self.given.is_none_or(GivenTable::is_read);
         if !is_read && self.manifest.workload.schema().is_some() {
@@ -299,15 +261,7 @@ impl JoinedJob<'_> {
             let why = "this party cannot continue the job, because it has given up the job's table; create a new job";
             return Err(PartyError::Config(why.to_owned()));
         }
-        let extension = self.given.unwrap_or_default().extension(seen_alone);
-        if self.party.takes_extensions() {
-            return Ok(Some(extension));
-        }
-        // Authorities read a header without an extension as the first version of the default data set.
-        if extension != SubmitExtension::default() {
-            self.party.check_downgrade()?;
-        }
-        Ok(None)
+        Ok(self.given.unwrap_or_default().extension(seen_alone))
     }
 
     /// Ends the run of a party whose table has changed, if too few others have changed theirs.

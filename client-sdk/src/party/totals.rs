@@ -1,8 +1,8 @@
 //! Fetches the keys with which a party [verifies totals](quorate_protocols::round::totals), and decides what happens without a tag.
 //!
 //! # Security
-//! The aggregator can claim that a party or service is too old for tags. So a party asks the authorities, and leaves if they all
-//! deny it or its owner requires verification. Otherwise it warns and logs.
+//! A party never enters an attempt without a tag. It takes an untagged total, with a warning, only if an authority says that an
+//! earlier release has approved the job, and the owner does not require verification.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -34,7 +34,7 @@ use crate::transport::{Ask, CallError};
 
 /// Why a round of a job that allows tags has none.
 pub(super) const UNTAGGED: &str =
-    "a party or service runs a version before 0.5.0, or the aggregator claims so";
+    "a version before 0.5.0 has opened this total, or the aggregator claims so";
 /// Why an adopted result is not verified.
 pub(super) const DOUBTED: &str =
     "the job reuses the sum of an earlier job, which no party has verified";
@@ -51,6 +51,15 @@ struct StoredShares {
     shares: Vec<Signed<TagKeyShare>>,
     /// The party needs these to decrypt the shares, and forgets them when it retires an authority.
     hybrid_keys: Vec<HybridKeys>,
+}
+
+/// Returns the rejection of an attempt or a total without a tag (P17).
+pub(super) fn reject_untagged(round: u32) -> Rejection {
+    let why = format!(
+        "round {round} has no tag, so its total may be false; create the job again, and if that round is new, report this to \
+         the aggregator's operator"
+    );
+    Rejection::new(Code::CheckSlot, why)
 }
 
 impl PartyCore {
@@ -136,7 +145,7 @@ impl PartyCore {
         Ok(Some(stored.shares))
     }
 
-    /// Returns all shares, or `None` if an authority is too old for them or no longer has the job's keys.
+    /// Returns all shares, or `None` if an authority no longer has the job's keys.
     async fn fetch_shares(
         &self,
         job: &Hex32,
@@ -151,17 +160,13 @@ impl PartyCore {
             let Some(known) = known else { return Ok(None) };
             let peer = format!("authority {}", authority.name);
             let ask = Ask::get(format!("{}/v1/jobs/{job}/tag-keys/{}", known.url, self.name));
-            let is_old = |error: &CallError| {
-                matches!(error, CallError::Refused { status: 404, .. })
-                    && !self.keys.identity.is_hybrid_with(&known.key.exchange)
-            };
             // A restored authority has forgotten its earlier jobs.
             let is_retired = |error: &CallError| {
                 error.is(Code::KeysRetired)
                     || error.is(Code::UnknownJob) && authority.epoch < known.key.epoch
             };
             let answer = match self.http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
-                Err(error) if is_old(&error) || is_retired(&error) => {
+                Err(error) if is_retired(&error) => {
                     self.rules().check_unverified(&error.to_string())?;
                     return Ok(None);
                 }
@@ -198,26 +203,21 @@ impl JoinedJob<'_> {
         }
     }
 
-    /// Rejects an attempt or a total without a tag, unless some role may be too old for tags (P17).
+    /// Rejects a total without a tag, unless an earlier release may have opened it.
     pub(super) async fn check_may_lack_tags(&self, round: u32) -> Result<(), PartyError> {
         self.party.rules().check_unverified(UNTAGGED)?;
         if self.requires_tags().await? {
-            let why = format!(
-                "round {round} has no tag, although the authorities know that all roles can tag, so its total may be false; \
-                 report this to the aggregator's operator"
-            );
-            return Err(Rejection::new(Code::CheckSlot, why).into());
+            return Err(reject_untagged(round).into());
         }
         Ok(())
     }
 
-    /// Returns whether all authorities know that all roles can tag.
+    /// Returns whether all authorities say that every round of the job has a tag.
     pub(super) async fn requires_tags(&self) -> Result<bool, PartyError> {
         let Self { party, manifest, .. } = self;
         if self.tag_key.is_none() || self.may_lack_tags.load(Ordering::Relaxed) {
             return Ok(false);
         }
-        // An old party may have enrolled since this party fetched its key.
         if let Some(shares) = Box::pin(party.fetch_shares(&self.hash, manifest)).await? {
             TagKeyShare::combine(manifest, (&party.keys.identity, &party.entry), &shares)?;
             if shares.iter().all(|share| share.peek().is_ok_and(|own| own.requires_tags)) {
@@ -245,10 +245,7 @@ impl JoinedJob<'_> {
     ) -> Result<Batch, PartyError> {
         if let Some(key) = &self.tag_key {
             let ask = Ask::get(format!("{}/model/tags", self.party.job_url(&self.hash)));
-            let tags = match self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await {
-                Err(CallError::Refused { status: 404, .. }) => Default::default(),
-                tags => tags?,
-            };
+            let tags = self.party.http.insist(AGGREGATOR, &ask, MAX_MESSAGE_BYTES).await?;
             let expected = confirm_model(key, last, model);
             if tags.as_chunks().0.iter().any(|tag| Tag::from(*tag).ct_eq(expected)) {
                 return Ok(Batch::new().put_record(VERIFIED, &self.id, Vec::new()));

@@ -27,10 +27,7 @@ pub(super) enum Contact {
     /// One did not answer, so their keys come from the store. The party can only fetch the results of finished jobs.
     Pending,
     /// All have answered.
-    Made {
-        /// Whether every authority knows that a small change of a table is no companion.
-        marks_small_changes: bool,
-    },
+    Made,
 }
 
 impl Trusted {

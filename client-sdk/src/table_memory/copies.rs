@@ -1,4 +1,4 @@
-//! Reads the table copies that parties stored until 0.4.0. Each yields a sketch, and a job that began with a copy ends with it.
+//! Reads the table copies that parties stored until 0.4.0. Each yields a sketch.
 
 use quorate_crypto::merkle::{Hash, chunk_count};
 use quorate_models::internal::{RowSelection, TableChange, TableSketch};
@@ -87,18 +87,21 @@ pub(super) async fn migrate(store: &Store, selection: &RowSelection) -> anyhow::
 }
 
 impl TableMemory {
-    /// Returns `table`, or else the copy that this job began with and a warning. Blocks, so it belongs on a thread that may.
+    /// Rejects a `table` with other rows than the copy that this job began with. Blocks, so it belongs on a thread that may.
+    ///
+    /// # Security
+    /// Two sums of one job over different rows would reveal the change.
     ///
     /// # Errors
-    /// Failures of the store, or a copy that its owner has erased.
-    pub(crate) fn finish_with_copy(&self, table: Table) -> anyhow::Result<(Table, Option<String>)> {
+    /// Other rows, a copy that its owner has erased, or failures of the store.
+    pub(crate) fn check_against_copy(&self, table: &Table) -> anyhow::Result<()> {
         self.runtime.block_on(async {
             let given = GivenTable::load(&self.store, &self.job).await?;
             let (Some(number), Some(record)) = (
                 given.filter(|given| given.id == self.id).and_then(|given| given.version),
                 self.store.get_record(TABLES, &self.data_set).await?,
             ) else {
-                return Ok((table, None));
+                return Ok(());
             };
             if self.store.get_record(ABANDONED, &self.job).await?.is_some() {
                 anyhow::bail!(
@@ -107,20 +110,21 @@ impl TableMemory {
             }
             let history = DataSetHistory::load(&self.store, &self.data_set).await?;
             if history.tables.iter().flat_map(|own| &own.uses).any(|used| used.job == self.job) {
-                return Ok((table, None));
+                return Ok(());
             }
             let agreed = self.store.get_record(AGREED, &self.job).await?.filter(|_| self.seen_alone);
             let agreed: Option<TableVersion> = agreed.map(|own| decode_own(&own)).transpose()?;
             let mut versions = decode_own::<Versions>(&record)?.all.into_iter();
             let Some(version) = agreed.or_else(|| versions.find(|own| own.number == number)) else {
-                return Ok((table, None));
+                return Ok(());
             };
-            let mut copy = read_copy(&self.store, (&self.data_set, &version), table.options()).await?;
-            copy.complete(&table);
+            let copy = read_copy(&self.store, (&self.data_set, &version), table.options()).await?;
             let sketch = |own| TableSketch::of_table(own, &[0; 16], &[RowSelection::default()]).remove(0).1;
-            let is_changed = sketch(&copy).compare(&sketch(&table)) > TableChange::Columns;
-            let note = "an earlier version of Quorate began this job with other rows, so it ends with the stored copy of those rows";
-            Ok((copy, is_changed.then(|| note.to_owned())))
+            anyhow::ensure!(
+                sketch(&copy).compare(&sketch(table)) <= TableChange::Columns,
+                "an earlier version of Quorate began this job with other rows, and two sums would reveal the change; create a new job"
+            );
+            Ok(())
         })
     }
 }

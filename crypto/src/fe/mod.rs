@@ -10,14 +10,20 @@ use zeroize::Zeroize;
 use crate::secret::Secret;
 use crate::sum::{ContributorRole, KeyedNonce, SchemeError, Step, SumContext, SumShape};
 
+#[doc(hidden)]
 pub mod ddh;
 pub mod keystream;
 #[cfg(any(test, feature = "lab-mife-ref"))]
+#[doc(hidden)]
 pub mod mife;
+#[doc(hidden)]
 pub mod pad;
+#[doc(hidden)]
 pub mod product;
+#[doc(hidden)]
 pub mod rlwe;
 #[cfg(any(test, feature = "lab-mife-ref"))]
+#[doc(hidden)]
 pub mod sife;
 
 #[cfg(test)]

@@ -1,91 +1,41 @@
-//! Which rows do n >= 2 parties have in common, and in which order do they use them: private set
-//! intersection over exact identifiers, and (weaker) record linkage over dirty ones.
+//! Implements the private intersection of n >= 2 parties' identifiers. `docs/spec/vertical.md` is the specification.
 //!
-//! # Exact identifiers
-//! Jobs align by oblivious transfer (`docs/spec/vertical.md`). The method below serves those with a role before version 0.7.0.
-//!
-//! Authorities hold the key of an oblivious pseudorandom function ([`oprf`](crate::oprf)), parties share
-//! a secret that no service has, the aggregator compares. One job:
-//!
-//! 1. Parties agree on a [`GroupKey`]: each one's [`GroupKeyPart`] goes sealed to each other party, after
-//!    its [commitment](GroupKeyPart::commitment) is public.
-//! 2. Each party turns its rows into distinct [`IdentifierHash`]s ([`PartyRows`]), padded to the size it
-//!    declares.
-//! 3. For each batch, the authorities evaluate the blinded identifiers, never more than declared.
-//! 4. Each party sends its [`Tag`]s, HMAC(group key, F(identifier)) cut to 16 bytes, sorted, to the
-//!    aggregator ([`PartyTags`]).
-//! 5. The aggregator intersects ([`common`]) and sends the same common tags to all. Each party finds its
-//!    rows, and all have the same [order](Alignment), whose salted [root](Alignment::root) goes into every
-//!    label.
-//!
-//! Two scalar products per identifier at a party and one at each authority, whatever n; no message
-//! between parties but the n - 1 sealed contributions.
+//! 1. The parties agree on a [`GroupKey`]. Each one's [`GroupKeyPart`] goes encrypted to each other party, after its
+//!    [commitment](GroupKeyPart::commitment) is public.
+//! 2. Each party turns its rows into distinct [`IdentifierHash`]es ([`PartyRows`]), padded to the size that it declares.
+//! 3. The [`transfer`] gives the label holder the [`Tag`]s of the identifiers that all parties have.
+//! 4. Each party finds its rows by these tags, so all have the same [order](Alignment), whose keyed hash goes into every label.
 //!
 //! # Security
-//! Semi-honest parties and services; lies that a check can see are refused.
-//!
-//! | who | learns | does not learn |
-//! |---|---|---|
-//! | authority | each party's declared size | identifiers, tags, the result |
-//! | aggregator | declared sizes; for each tag which parties have it, so the size of every intersection of a subset of parties | identifiers; it cannot test a guess |
-//! | party | declared sizes; which of its own rows all parties hold; how many rows that are | anything of a row that not all parties hold, intersections of fewer parties |
-//!
-//! A tag is a function of two secrets: the authorities' key and the group key. A guess can be tested only
-//! by one who has the tags and both:
-//!
-//! | colluding | what they gain |
-//! |---|---|
-//! | aggregator, all authorities | nothing beyond the aggregator's view: the group key is missing |
-//! | aggregator, parties | for each identifier that these parties declared, which other parties hold it. They cannot test other identifiers: F costs one counted evaluation each |
-//! | authorities, parties | F of any identifier, but no other party's tags to compare with |
-//! | all authorities, aggregator, a party | everything: a dictionary attack on every party's identifiers |
-//!
-//! With several authorities one honest one is enough for the last line not to apply.
-//!
-//! - A party can declare guesses instead of identifiers it holds; it learns of each whether *all* others
-//!   hold it. The number is bounded by its declared size, which all see before anything is evaluated.
-//! - The aggregator cannot add a row: a party refuses a common tag that it does not hold, and different
-//!   answers to different parties give different roots, hence labels under which nothing opens. It can
-//!   leave rows out, without knowing which they are.
-//! - The order is by tag, so it is pseudo-random and says nothing of the identifiers or of any party's
-//!   own order. Tags of two jobs are unrelated.
-//! - Two identifiers with one tag would misalign a row. Over N distinct identifiers in a job, all parties
-//!   together, the chance is below N^2 / 2^129: 2 * 10^-25 for N = 10^7.
-//! - Rows whose identifier is missing, or occurs more than once at that party, are left out and counted:
-//!   which of two rows is meant is not guessed.
-//!
-//! Source: Huberman, Franklin, Hogg, *Enhancing privacy and trust in electronic communities* (EC 1999)
-//! for intersection by blinded powers; Jarecki, Liu, *Fast secure computation of set intersection* (SCN
-//! 2010) for the oblivious function. Commutative blinding round a ring of parties was not taken: it costs
-//! n products per identifier and party, n rounds, and shows fully blinded sets, hence intersections of
-//! few parties, to a party.
+//! - The aggregator cannot add a row: a party refuses a common tag that it does not hold, and different answers to different
+//!   parties give different hashes, hence labels under which nothing opens.
+//! - The order is by tag, so it says nothing of the identifiers or of any party's own order. Tags of two jobs are unrelated.
+//! - Two identifiers with one tag would misalign a row. Over N distinct identifiers in a job, the chance is below N^2 / 2^129:
+//!   2 * 10^-25 for N = 10^7.
+//! - Rows whose identifier is missing, or occurs more than once at that party, are left out and counted.
 
 pub mod align;
-pub mod bloom;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod transfer;
 
 use core::fmt;
 
 use hkdf::Hkdf;
-use hmac::{Hmac, KeyInit, Mac};
 use rand_core::CryptoRng;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 use zeroize::{Zeroize, ZeroizeOnDrop};
 
 use crate::merkle::{Hash, hash_parts};
-use crate::oprf::{MAX_BATCH, OUTPUT_BYTES};
 use crate::secret::Secret;
 
-pub use align::{Alignment, PartyTags, TagList, common, encode_tags};
+pub use align::{Alignment, PartyTags, check_tags, encode_tags};
 
 /// Bytes of a tag.
 pub const TAG_BYTES: usize = 16;
 
-/// What the aggregator compares instead of an identifier: equal exactly when the identifiers are.
+/// What stands for an identifier in the list of common rows: equal exactly when the identifiers are.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Tag(pub [u8; TAG_BYTES]);
 
@@ -131,9 +81,6 @@ pub enum PsiError {
         /// Common rows.
         got: usize,
     },
-    /// A row index outside a party's rows, or one twice.
-    #[error("common row {0} does not name a row of this party, or names one twice")]
-    Row(usize),
     /// Fewer than two parties, or one named twice.
     #[error("a group has at least two parties, each once")]
     Group,
@@ -232,13 +179,6 @@ impl PartyRows {
         Ok(Self { inputs, rows: kept, counts })
     }
 
-    /// The inputs of the function, batch by batch; as many as declared in all.
-    ///
-    /// Their order is that of the tags to be given to [`PartyTags::new`].
-    pub fn batches(&self) -> impl ExactSizeIterator<Item = &[[u8; 32]]> {
-        self.inputs.expose().chunks(MAX_BATCH)
-    }
-
     /// Which rows take part.
     #[must_use]
     pub const fn counts(&self) -> RowCounts {
@@ -317,27 +257,4 @@ impl GroupKey {
             .unwrap_or_else(|_| unreachable!("a legal HKDF length"));
         key
     }
-
-    /// The tags of a batch of values of the function.
-    #[must_use]
-    pub fn tags(&self, outputs: &[[u8; OUTPUT_BYTES]]) -> Vec<Tag> {
-        let mac = keyed(&self.derive(b"tag"));
-        let tag = |output| {
-            let full: [u8; 32] = mac.clone().chain_update(output).finalize().into_bytes().into();
-            Tag(full.first_chunk().copied().unwrap_or_default())
-        };
-        outputs.iter().map(tag).collect()
-    }
-
-    /// The secret of [`bloom::Encoder`].
-    #[must_use]
-    pub fn bloom_key(&self) -> Secret<[u8; 32]> {
-        self.derive(b"bloom")
-    }
-}
-
-/// HMAC-SHA256 under a key.
-fn keyed(key: &Secret<[u8; 32]>) -> Hmac<Sha256> {
-    <Hmac<Sha256> as KeyInit>::new_from_slice(key.expose())
-        .unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"))
 }

@@ -2,14 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use rand_chacha::ChaCha20Rng;
-use rand_core::{Rng, SeedableRng};
+use rand_core::SeedableRng;
 
-use super::bloom::{
-    BloomError, BloomParams, Encoder, Filter, MatchRule, decode_filters, encode_filters, link,
-    match_pair,
-};
 use super::*;
-use crate::oprf::{Blinder, Evaluated, EvaluationKey};
 
 const SESSION: [u8; 32] = [9; 32];
 const NAMES: [&str; 4] = ["bank", "bureau", "network", "shop"];
@@ -30,41 +25,23 @@ fn identifiers(rows: &[Option<u8>]) -> Vec<Option<IdentifierHash>> {
     rows.iter().map(|row| row.map(|id| IdentifierHash::of(&[&[id]]))).collect()
 }
 
-/// The party's and the authorities' part: from rows to tags.
-fn party_tags(rows: &PartyRows, group: &GroupKey, seed: u64) -> PartyTags {
-    let authorities =
-        [b"a", b"b"].map(|info| EvaluationKey::derive(&Secret::new([1; 32]), info).unwrap());
-    let keys = authorities.each_ref().map(EvaluationKey::public);
-    let blinder = Blinder::generate(&mut rng(seed));
-    let mut tags = Vec::new();
-    for inputs in rows.batches() {
-        let blinded = blinder.blind(inputs).unwrap();
-        let answers = authorities.each_ref().map(|authority| {
-            let answer = authority.evaluate(&blinded).unwrap();
-            Evaluated::check(&authority.public(), &blinded, &answer).unwrap()
-        });
-        let outputs = blinder.finalise(inputs, &blinded, &keys, &answers).unwrap();
-        tags.extend(group.tags(outputs.expose()));
-    }
-    PartyTags::new(rows, &tags).unwrap()
-}
-
-/// A whole job: each party's alignment.
+/// Returns each party's alignment. Here a tag is part of the identifier's hash; `transfer/tests.rs` tests the real ones.
 fn run(parties: &[Vec<Option<u8>>], declared: u32) -> Vec<Alignment> {
-    let group = group(1);
-    let tags: Vec<_> = (10..)
-        .zip(parties)
-        .map(|(seed, rows)| {
-            let rows = PartyRows::new(&identifiers(rows), declared, &mut rng(seed)).unwrap();
-            party_tags(&rows, &group, 100 + seed)
-        })
-        .collect();
-    let lists: Vec<_> =
-        tags.iter().map(|tags| TagList::decode(&tags.encode(), declared).unwrap()).collect();
-    let common = encode_tags(&common(&lists));
-    let aligned: Vec<_> = tags.iter().map(|tags| tags.align(&common, 0).unwrap()).collect();
-    let roots: BTreeSet<_> = aligned.iter().map(|a| a.root(&group)).collect();
-    assert_eq!(roots.len(), 1, "all parties bind the same order");
+    let list_tags = |(seed, rows): (u64, &Vec<Option<u8>>)| {
+        let rows = PartyRows::new(&identifiers(rows), declared, &mut rng(seed)).unwrap();
+        let tags = Vec::from_iter(
+            rows.inputs.expose().iter().map(|input| Tag(*input.first_chunk().unwrap())),
+        );
+        (PartyTags::new(&rows, &tags).unwrap(), tags)
+    };
+    let (parties, lists): (Vec<_>, Vec<_>) = (10..).zip(parties).map(list_tags).unzip();
+    let mut common = lists[0].clone();
+    common.retain(|tag| lists.iter().all(|list| list.contains(tag)));
+    common.sort();
+    let aligned =
+        Vec::from_iter(parties.iter().map(|tags| tags.align(&encode_tags(&common), 0).unwrap()));
+    let hashes = BTreeSet::from_iter(aligned.iter().map(|one| one.hash_order(&group(1))));
+    assert_eq!(hashes.len(), 1, "all parties bind the same order");
     aligned
 }
 
@@ -103,15 +80,14 @@ fn missing_and_duplicated_rows_are_left_out_and_counted() {
     assert_eq!(party.counts(), expected);
     let small = PartyRows::new(&identifiers(&rows), 1, &mut rng(1)).err();
     assert_eq!(small, Some(PsiError::Declared { distinct: 2, declared: 1 }));
-    assert_eq!(PartyRows::new(&[], 0, &mut rng(1)).unwrap().batches().len(), 0);
+    assert_eq!(PartyRows::new(&[], 0, &mut rng(1)).unwrap().inputs.expose().len(), 0);
 }
 
 /// Padding hides the number of rows and matches nothing, not even other padding.
 #[test]
 fn padding_fills_up_to_the_declared_size() {
     let party = PartyRows::new(&identifiers(&[Some(1), None]), 5000, &mut rng(1)).unwrap();
-    let sizes: Vec<_> = party.batches().map(<[_]>::len).collect();
-    assert_eq!(sizes, [4096, 904]);
+    assert_eq!(party.inputs.expose().len(), 5000);
     let aligned = run(&[vec![Some(1)], vec![Some(1), Some(2)]], 6);
     assert_eq!(aligned[0].rows(), [0]);
     assert_eq!(aligned[1].rows(), [0]);
@@ -128,33 +104,17 @@ fn identifiers_are_injective_in_their_columns() {
     assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), 4);
 }
 
-/// The aggregator compares tags under two secrets: with another group key nothing matches.
-#[test]
-fn tags_need_the_group_key() {
-    let rows = PartyRows::new(&identifiers(&[Some(1), Some(2)]), 2, &mut rng(1)).unwrap();
-    let [first, same, other] = [(1, 5), (1, 6), (2, 5)]
-        .map(|(key, blinds)| party_tags(&rows, &group(key), blinds).encode());
-    assert_eq!(first, same);
-    let lists = [&first, &other].map(|bytes| TagList::decode(bytes, 2).unwrap());
-    assert_eq!(common(&lists), []);
-    assert_eq!(common(&lists[..1]).len(), 2);
-    assert_eq!(common(&[]), []);
-}
-
 fn tag(byte: u8) -> Tag {
     Tag([byte; TAG_BYTES])
 }
 
 #[test]
 fn a_wrong_list_of_tags_is_refused() {
-    let decode = |tags: &[Tag], declared| TagList::decode(&encode_tags(tags), declared).err();
-    assert_eq!(decode(&[tag(1), tag(2)], 2), None);
-    assert_eq!(decode(&[tag(2), tag(1)], 2), Some(PsiError::Order(1)));
-    assert_eq!(decode(&[tag(1), tag(2), tag(2)], 3), Some(PsiError::Order(2)));
-    assert_eq!(decode(&[tag(1)], 2), Some(PsiError::Length { expected: 32, got: 16 }));
-    let short = TagList::decode(&[0; 31], 2).err();
-    assert_eq!(short, Some(PsiError::Length { expected: 32, got: 31 }));
-    assert_eq!(decode(&[], 0), None);
+    let check = |tags: &[Tag]| check_tags(&encode_tags(tags)).err();
+    assert_eq!(check(&[tag(1), tag(2)]), None);
+    assert_eq!(check(&[tag(2), tag(1)]), Some(PsiError::Order(1)));
+    assert_eq!(check(&[tag(1), tag(1)]), Some(PsiError::Order(1)));
+    assert_eq!(check_tags(&[0; 31]), Err(PsiError::Length { expected: 16, got: 31 }));
 }
 
 /// What a lying aggregator may send.
@@ -184,34 +144,16 @@ fn a_wrong_common_list_is_refused() {
 }
 
 #[test]
-fn the_root_binds_the_order_and_the_salt() {
-    let handles: Vec<_> = (1..=5).map(tag).collect();
-    let linked = |handles: &[Tag]| {
-        let rows = (0..u32::try_from(handles.len()).unwrap()).collect();
-        Alignment::linked(handles.to_vec(), rows, 5, 1).unwrap()
-    };
-    let root = linked(&handles).root(&group(1));
-    assert_eq!(linked(&handles).root(&group(1)), root);
-    assert_ne!(linked(&handles).root(&group(2)), root);
-    assert_ne!(linked(&handles[..4]).root(&group(1)), root);
-    assert_ne!(linked(&handles[1..]).root(&group(1)), root);
-    // Other rows under the same handles: the order is shared, the rows are each party's own.
-    let other = Alignment::linked(handles, vec![4, 3, 2, 1, 0], 5, 1).unwrap();
-    assert_eq!(other.root(&group(1)), root);
-}
-
-#[test]
-fn a_wrong_linkage_is_refused() {
-    let linked = |handles: &[u8], rows: &[u32]| {
-        let handles = handles.iter().map(|byte| tag(*byte)).collect();
-        Alignment::linked(handles, rows.to_vec(), 3, 2).err()
-    };
-    assert_eq!(linked(&[1, 2], &[2, 0]), None);
-    assert_eq!(linked(&[1, 2], &[2, 3]), Some(PsiError::Row(1)));
-    assert_eq!(linked(&[1, 2], &[2, 2]), Some(PsiError::Row(1)));
-    assert_eq!(linked(&[2, 1], &[0, 1]), Some(PsiError::Order(1)));
-    assert_eq!(linked(&[1, 2], &[0]), Some(PsiError::Length { expected: 2, got: 1 }));
-    assert_eq!(linked(&[1], &[0]), Some(PsiError::TooFew { least: 2, got: 1 }));
+fn the_hash_binds_the_order_and_the_group_key() {
+    let rows = PartyRows::new(&identifiers(&[Some(1), Some(2), Some(3)]), 3, &mut rng(1)).unwrap();
+    let tags = [1, 2, 3].map(tag);
+    let party = PartyTags::new(&rows, &tags).unwrap();
+    let hash =
+        |common: &[Tag], key| party.align(&encode_tags(common), 1).unwrap().hash_order(&group(key));
+    assert_eq!(hash(&tags, 1), hash(&tags, 1));
+    for other in [hash(&tags, 2), hash(&tags[..2], 1), hash(&tags[1..], 1)] {
+        assert_ne!(other, hash(&tags, 1));
+    }
 }
 
 #[test]
@@ -263,187 +205,9 @@ proptest! {
 
     #[test]
     fn any_tags_decode_or_are_refused(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
-        for declared in [0, 1, 3, u32::MAX] {
-            if let Ok(list) = TagList::decode(&bytes, declared) {
-                prop_assert_eq!(encode_tags(&common(&[list])), bytes.clone());
-            }
-        }
+        prop_assert!(check_tags(&bytes).is_err() || bytes.len().is_multiple_of(TAG_BYTES));
         let rows = PartyRows::new(&identifiers(&[Some(1)]), 1, &mut rng(1)).unwrap();
         let party = PartyTags::new(&rows, &[tag(1)]).unwrap();
         prop_assert_eq!(party.align(&bytes, 0).is_ok(), bytes.is_empty());
     }
-}
-
-// Bloom filters.
-
-fn params(fields: usize) -> BloomParams {
-    BloomParams { bits: 1024, gram: 2, hashes: vec![20; fields] }
-}
-
-fn encoder(key: u8) -> Encoder {
-    Encoder::new(Secret::new([key; 32]), params(2)).unwrap()
-}
-
-fn rule(bands: u16) -> MatchRule {
-    MatchRule { threshold_permille: 800, bands, band_bits: 16, block_pairs: 10_000, seed: 1 }
-}
-
-#[test]
-fn similar_records_have_similar_filters() {
-    let encode = |key, salt, fields: [&str; 2]| encoder(key).encode(salt, &fields).unwrap();
-    let anna = encode(1, "", ["anna schmidt", "12 long street"]);
-    let typo = encode(1, "", ["ana schmidt", "12 long street"]);
-    let other = encode(1, "", ["peter miller", "7 high road"]);
-    assert!(anna.dice(&anna).reaches(1000));
-    assert!(anna.dice(&typo).reaches(900) && !anna.dice(&typo).reaches(1000));
-    assert!(!anna.dice(&other).reaches(700));
-    // Another key, salt or field: as different as strangers are.
-    let fields = ["anna schmidt", "12 long street"];
-    let strangers = [
-        encode(2, "", fields),
-        encode(1, "1970", fields),
-        encode(1, "", ["12 long street", "anna schmidt"]),
-    ];
-    for filter in strangers {
-        assert!(!anna.dice(&filter).reaches(700));
-    }
-    assert!(anna.dice(&typo) > anna.dice(&other));
-    assert_eq!(anna.dice(&other), other.dice(&anna));
-}
-
-/// The encoding is part of a job's agreement: pinned, and computed here a second way.
-#[test]
-fn the_encoding_is_pinned() {
-    let params = BloomParams { bits: 256, gram: 2, hashes: vec![20] };
-    let filter = Encoder::new(Secret::new([7; 32]), params).unwrap().encode("s", &["ab"]).unwrap();
-    let mac = |key: &[u8; 32], message: &[u8]| -> [u8; 32] {
-        keyed(&Secret::new(*key)).chain_update(message).finalize().into_bytes().into()
-    };
-    let field = mac(&[7; 32], b"\x00s");
-    let mut expected = [0u8; 32];
-    for gram in [b"\x1fa", b"ab", b"b\x1f"] {
-        let [first, second] = [0, 1].map(|block| mac(&field, &[&[block][..], gram].concat()));
-        for position in first.chunks(2).chain(second[..8].chunks(2)) {
-            // The low byte alone counts mod 256.
-            expected[usize::from(position[0] / 8)] |= 1 << (position[0] % 8);
-        }
-    }
-    assert_eq!(encode_filters(&[filter]), expected);
-}
-
-#[test]
-fn filters_have_limits() {
-    for (wrong, why) in [
-        (BloomParams { bits: 1000, ..params(1) }, "bits are a power of two from 256 to 8192"),
-        (BloomParams { bits: 128, ..params(1) }, "bits are a power of two from 256 to 8192"),
-        (BloomParams { bits: 16_384, ..params(1) }, "bits are a power of two from 256 to 8192"),
-        (BloomParams { gram: 0, ..params(1) }, "a q-gram has 1 to 4 characters"),
-        (BloomParams { gram: 5, ..params(1) }, "a q-gram has 1 to 4 characters"),
-        (params(0), "a record has 1 to 64 fields"),
-        (params(65), "a record has 1 to 64 fields"),
-        (BloomParams { hashes: vec![1, 0], ..params(1) }, "a q-gram sets 1 to 64 bits"),
-        (BloomParams { hashes: vec![65], ..params(1) }, "a q-gram sets 1 to 64 bits"),
-    ] {
-        assert_eq!(wrong.check(), Err(BloomError::Params(why)), "{wrong:?}");
-        assert!(Encoder::new(Secret::new([1; 32]), wrong.clone()).is_err());
-        assert!(decode_filters(&[], &wrong, 0).is_err());
-    }
-    let encode = |fields: &[&str]| encoder(1).encode("", fields).err();
-    assert_eq!(encode(&["a", ""]), None);
-    assert_eq!(encode(&["", ""]), Some(BloomError::Empty));
-    assert_eq!(encode(&["a"]), Some(BloomError::Fields { expected: 2, got: 1 }));
-    for rule in [
-        MatchRule { threshold_permille: 0, ..rule(1) },
-        MatchRule { threshold_permille: 1001, ..rule(1) },
-        rule(257),
-        MatchRule { band_bits: 3, ..rule(1) },
-        MatchRule { band_bits: 33, ..rule(1) },
-    ] {
-        assert!(matches!(match_pair(&[], &[], &rule), Err(BloomError::Params(_))), "{rule:?}");
-    }
-}
-
-#[test]
-fn filters_come_back_from_their_bytes() {
-    let shape = params(2);
-    let filters: Vec<_> =
-        ["anna", "peter"].map(|name| encoder(1).encode("", &[name, ""]).unwrap()).to_vec();
-    let bytes = encode_filters(&filters);
-    assert_eq!(bytes.len(), 2 * shape.filter_bytes());
-    assert!(decode_filters(&bytes, &shape, 2).unwrap() == filters);
-    let refused = |bytes: &[u8], declared| decode_filters(bytes, &shape, declared).err();
-    assert_eq!(refused(&bytes, 3), Some(BloomError::Length { expected: 384, got: 256 }));
-    assert_eq!(refused(&bytes[1..], 2), Some(BloomError::Length { expected: 256, got: 255 }));
-    let blank = [&bytes[..128], &[0; 128]].concat();
-    assert_eq!(refused(&blank, 2), Some(BloomError::NoBit(1)));
-}
-
-fn filters(names: &[&str]) -> Vec<Filter> {
-    names.iter().map(|name| encoder(1).encode("", &[name, ""]).unwrap()).collect()
-}
-
-/// One to one, the best pair first, ties to lower positions; every pair compared.
-#[test]
-fn matching_is_greedy_one_to_one_and_deterministic() {
-    let a = filters(&["johnathan smithers", "maria gonzales", "johnathan smithers"]);
-    let b = filters(&["peter", "johnathon smithers", "johnathan smithers", "maria gonzales"]);
-    let found = match_pair(&a, &b, &rule(0)).unwrap();
-    assert_eq!(found.pairs, [(0, 2), (1, 3), (2, 1)]);
-    assert_eq!((found.compared, found.left_out), (12, 0));
-    let strict = MatchRule { threshold_permille: 1000, ..rule(0) };
-    assert_eq!(match_pair(&a, &b, &strict).unwrap().pairs, [(0, 2), (1, 3)]);
-    assert_eq!(match_pair(&a, &[], &rule(0)).unwrap().pairs, []);
-    assert_eq!(match_pair(&[], &b, &rule(4)).unwrap().pairs, []);
-}
-
-/// Blocking finds what comparing all finds, with far fewer comparisons; a block too large is counted.
-#[test]
-fn blocking_saves_comparisons() {
-    let mut rng = rng(5);
-    let mut name = || -> String {
-        (0..24).map(|_| char::from(b'a' + u8::try_from(rng.next_u32() % 26).unwrap())).collect()
-    };
-    let names: Vec<String> = (0..300).map(|_| name()).collect();
-    let a = filters(&names.iter().map(String::as_str).collect::<Vec<_>>());
-    let typos: Vec<String> = names.iter().rev().map(|name| format!("{}z", &name[1..])).collect();
-    let b = filters(&typos.iter().map(String::as_str).collect::<Vec<_>>());
-    let all = match_pair(&a, &b, &rule(0)).unwrap();
-    let expected: Vec<_> = (0..300).map(|i| (i, 299 - i)).collect();
-    assert_eq!((all.pairs.as_slice(), all.compared), (expected.as_slice(), 90_000));
-    let blocked = match_pair(&a, &b, &rule(40)).unwrap();
-    assert!(blocked.pairs.len() >= 290, "{}", blocked.pairs.len());
-    assert!(blocked.pairs.iter().all(|pair| expected.contains(pair)));
-    assert!(blocked.compared < 20_000, "{}", blocked.compared);
-    assert_eq!(blocked.left_out, 0);
-    let narrow = MatchRule { block_pairs: 0, ..rule(40) };
-    let none = match_pair(&a, &b, &narrow).unwrap();
-    assert_eq!((none.pairs.len(), none.compared), (0, 0));
-    assert_eq!(none.left_out, blocked.compared);
-}
-
-#[test]
-fn a_linkage_keeps_what_every_party_has() {
-    let lists = [
-        filters(&["anna schmidt", "maria gonzales", "lone walker", "peter miller"]),
-        filters(&["peter miler", "anna schmidt", "maria gonzales"]),
-        filters(&["maria gonzalez", "someone else", "peter miller"]),
-    ];
-    let linked = link(&lists, &rule(0), &mut rng(1)).unwrap();
-    assert_eq!((linked.compared, linked.left_out), (24, 0));
-    let rows: BTreeSet<Vec<u32>> =
-        (0..2).map(|at| linked.rows.iter().map(|rows| rows[at]).collect()).collect();
-    assert_eq!(rows, BTreeSet::from([vec![1, 2, 0], vec![3, 0, 2]]));
-    assert_eq!(linked.rows.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2, 2]);
-    for (rows, list) in linked.rows.iter().zip(&lists) {
-        let size = u32::try_from(list.len()).unwrap();
-        let aligned = Alignment::linked(linked.handles.clone(), rows.clone(), size, 2).unwrap();
-        assert_eq!(aligned.rows(), rows);
-    }
-    assert!(matches!(link(&lists[..1], &rule(0), &mut rng(1)), Err(BloomError::Params(_))));
-    let longer = Encoder::new(Secret::new([1; 32]), BloomParams { bits: 2048, ..params(2) })
-        .unwrap()
-        .encode("", &["anna", ""])
-        .unwrap();
-    let mixed = [lists[0].clone(), vec![longer]];
-    assert!(matches!(link(&mixed, &rule(0), &mut rng(1)), Err(BloomError::Params(_))));
 }

@@ -145,7 +145,7 @@ impl Circuit {
         let mut is_below: Bits = self.all_so_far(&zeros, sparsity).into_iter().rev().collect();
         is_below.push(ONE);
         let leads: Bits = (0..bits).map(|at| self.xor(is_below[at], is_below[at + 1])).collect();
-        let mantissa = if self.is_checked() && sparsity > 0 {
+        let mantissa = if sparsity > 0 {
             self.shift_twice(number, &is_below, &leads)
         } else {
             let shifted = |by: usize| self.dot((by..bits).map(|at| (leads[at], number[at - by])));
@@ -238,8 +238,6 @@ impl Circuit {
 }
 
 /// Returns the circuit that searches so many nodes with so many candidates each.
-///
-/// Without noise on the sums, the inputs and products must keep their order, which released servers share.
 pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: usize) -> Circuit {
     let lanes = nodes * candidates;
     let doubled = |log: &[Wire]| [&[ZERO], log].concat();
@@ -256,9 +254,7 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     let penalty = c.add_three([&doubled(&log_gradient[2..]), &curvature, &offset], KEY_BITS);
     let (total, total_sum) = complement_of(&mut c, Number::Total, nodes);
     let (total, offset) = (c.not(&total), constant(rule.log_gamma + 2 * COMPLEMENT, KEY_BITS));
-    let has_noise = rule.noise_bits > 0;
-    let number = (0, Number::NodeHints as usize);
-    let of_node = if has_noise { c.input(number, 2 + SHIFT_BITS, nodes) } else { vec![ZERO; 2] };
+    let of_node = c.input((0, Number::NodeHints as usize), 2 + SHIFT_BITS, nodes);
     let gamma = c.add_three([&total, &offset, &of_node[2..]], KEY_BITS);
 
     // Step 2: the score of each candidate.
@@ -324,10 +320,8 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     let negated = c.repeat(&negated, c.lanes[entry[1][0]]);
     // The complement of G - GL, which has the same magnitude and the other sign.
     let right = c.compress([&negated, &entry[1], &entry[2]], GRADIENT_BITS);
-    if has_noise {
-        let noise = c.repeat(&left_noise, c.lanes[entry[1][0]]);
-        [entry[1], entry[2]] = c.compress([&entry[1], &entry[2], &noise], GRADIENT_BITS);
-    }
+    let noise = c.repeat(&left_noise, c.lanes[entry[1][0]]);
+    [entry[1], entry[2]] = c.compress([&entry[1], &entry[2], &noise], GRADIENT_BITS);
     entry[1] = c.add(&entry[1], &entry[2], SPARSITY);
     entry[2] = c.add(&right[0], &right[1], SPARSITY);
     let mut entry = play(&mut c, entry, last_but_one.as_slice());
@@ -341,12 +335,9 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
     let splits = winner[0][KEY_BITS];
 
     // Step 5: the values.
-    let (is_root, log_gradient) = if has_noise {
-        let blurred = c.add(&gradient, &own_noise, SPARSITY);
-        (of_node[0], c.signed_lg(&blurred))
-    } else {
-        (c.input(number, 1, nodes)[0], log_gradient)
-    };
+    let is_root = of_node[0];
+    let blurred = c.add(&gradient, &own_noise, SPARSITY);
+    let log_gradient = c.signed_lg(&blurred);
     let is_new = c.xor(of_node[1], ONE);
     let is_shown = c.and(splits, is_new);
     let is_shown = c.or(is_shown, is_root);
@@ -362,13 +353,11 @@ pub(super) fn build(rule: &SplitRule, mut c: Circuit, nodes: usize, candidates: 
 mod tests {
     use super::*;
 
-    const KINDS: [(usize, u32); 4] = [(2, 0), (2, SPARSITY), (3, 0), (3, SPARSITY)];
-
     #[test]
     fn all_numbers_of_six_bits_add_and_compare_also_as_constants() {
-        for (holders, sparsity) in KINDS {
+        for sparsity in [0, SPARSITY] {
             for b in 0..64u32 {
-                let mut c = Circuit::new(holders);
+                let mut c = Circuit::new();
                 let first = c.input((0, 0), 6, 1);
                 for second in [c.input((0, 1), 6, 1), constant(b.into(), 6)] {
                     let mut outputs = c.add(&first, &second, sparsity);
@@ -384,9 +373,9 @@ mod tests {
 
     #[test]
     fn every_mantissa_at_every_place_has_the_logarithm_of_the_rule() {
-        for (holders, sparsity) in KINDS {
+        for sparsity in [0, SPARSITY] {
             for bits in [CURVATURE_BITS, 63] {
-                let mut c = Circuit::new(holders);
+                let mut c = Circuit::new();
                 let input = c.input((0, 0), bits, 1);
                 let log = c.lg(&input, sparsity).0;
                 for highest in (64..128i64).flat_map(|own| [own << 56, own << 56 | i64::MAX >> 7]) {

@@ -51,9 +51,10 @@ pub(super) struct Layer {
     pub(super) free: Vec<Wire>,
 }
 
+/// The additive shares of an input.
+const HOLDERS: usize = 3;
+
 pub(super) struct Circuit {
-    /// The additive shares of an input: two in edition 5, and three later.
-    holders: usize,
     pub(super) gates: Vec<Gate>,
     pub(super) lanes: Vec<usize>,
     depths: Vec<usize>,
@@ -71,15 +72,13 @@ fn widen(number: &[Wire], bits: usize) -> Bits {
     number.iter().copied().chain(core::iter::repeat(ZERO)).take(bits).collect()
 }
 
-/// Whether a run of positions generates a carry, and whether it propagates one. In a
-/// [checked](Circuit::is_checked) circuit, the first counts only if the second is 0.
+/// Whether a run of positions generates a carry, and whether it propagates one. The first counts only if the second is 0.
 type Carry = (Wire, Wire);
 
 impl Circuit {
-    pub(super) fn new(holders: usize) -> Self {
+    pub(super) fn new() -> Self {
         let (gates, lanes, depths) = (vec![Gate::Constant, Gate::Constant], vec![0; 2], vec![0; 2]);
         Self {
-            holders,
             gates,
             lanes,
             depths,
@@ -87,12 +86,6 @@ impl Circuit {
             outputs: Vec::new(),
             last_readers: Vec::new(),
         }
-    }
-
-    /// Returns whether the products are proved, so that each term counts. The other circuit must keep
-    /// its gates, which released servers share.
-    pub(super) const fn is_checked(&self) -> bool {
-        self.holders == 3
     }
 
     fn push(&mut self, gate: Gate, lanes: usize) -> Wire {
@@ -141,7 +134,7 @@ impl Circuit {
 
     /// Returns a number of each share.
     pub(super) fn inputs(&mut self, number: usize, bits: usize, lanes: usize) -> Vec<Bits> {
-        (0..self.holders).map(|holder| self.input((holder, number), bits, lanes)).collect()
+        (0..HOLDERS).map(|holder| self.input((holder, number), bits, lanes)).collect()
     }
 
     /// Returns two numbers whose sum is that of two or three, modulo 2^`bits`.
@@ -200,7 +193,7 @@ impl Circuit {
                 _ => products.push((a, b)),
             }
         }
-        while self.is_checked() && products.len() > MOST_PROVED_TERMS {
+        while products.len() > MOST_PROVED_TERMS {
             let last = self.dot(products.split_off(products.len() - MOST_PROVED_TERMS));
             linear = self.xor(linear, last);
         }
@@ -228,7 +221,7 @@ impl Circuit {
     }
 
     fn join(&mut self, low: Carry, high: Carry) -> Carry {
-        let change = if self.is_checked() { self.xor(low.0, high.0) } else { low.0 };
+        let change = self.xor(low.0, high.0);
         let passed = self.and(high.1, change);
         (self.xor(high.0, passed), self.and(high.1, low.1))
     }
@@ -265,7 +258,7 @@ impl Circuit {
     fn carries(&mut self, a: &[Wire], b: &[Wire]) -> Vec<Carry> {
         let carry = |(at, (a, b)): (usize, (&Wire, &Wire))| {
             // Two bits that do not propagate equal their carry. A constant has the lower wire.
-            let generates = if self.is_checked() && at > 0 { *a.min(b) } else { self.and(*a, *b) };
+            let generates = if at > 0 { *a.min(b) } else { self.and(*a, *b) };
             (generates, self.xor(*a, *b))
         };
         a.iter().zip(b).enumerate().map(carry).collect()

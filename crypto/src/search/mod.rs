@@ -1,9 +1,7 @@
 //! Implements the search for the best split of tree nodes on secret shares: its two rules, their
 //! circuits, and the servers that evaluate them. `docs/spec/sealed.md` is the specification.
 //!
-//! The servers of the [`checked`] search prove their messages to each other. Edition 5 has the
-//! masked sharing of ASTRA (Chaudhari, Choudhury, Patra and Suresh, CCSW 2019, section 3), without
-//! any check.
+//! The servers of the [`checked`] search prove their messages to each other.
 //!
 //! Only Quorate's own crates may use this module; it can change in any release.
 #![expect(
@@ -23,7 +21,6 @@ mod noise;
 pub mod private;
 mod rule;
 mod secrets;
-mod unchecked;
 
 #[cfg(test)]
 mod tests;
@@ -35,7 +32,6 @@ pub use gaussian::derive_gaussians;
 pub use noise::{MOST_NOISE_BITS, NodeNoise, NoiseLots, SumNoise};
 pub use rule::{MOST_DISCOUNT, NodeDecision, NodeHints, SplitRule, log_steps, read_winner};
 pub use secrets::{RunSecret, SEAL_BYTES, SecretUse, expand_words};
-pub use unchecked::{Evaluator, EvaluatorRole, deal};
 
 /// A message or a dealing has the wrong length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -95,9 +91,9 @@ impl SearchShape {
         }
     }
 
-    /// Returns the circuit for inputs of so many additive shares.
-    fn build(&self, holders: usize) -> gates::Circuit {
-        let empty = gates::Circuit::new(holders);
+    /// Returns the circuit for inputs of three additive shares.
+    fn build(&self) -> gates::Circuit {
+        let empty = gates::Circuit::new();
         match self.rule {
             SearchRule::Gain(rule) => circuit::build(&rule, empty, self.nodes, self.candidates),
             SearchRule::Private(rule) => private::build(rule, empty, self.nodes, self.candidates),
@@ -110,7 +106,7 @@ impl SearchShape {
         static NEWEST: Mutex<Vec<(SearchShape, Arc<gates::Circuit>)>> = Mutex::new(Vec::new());
         let lock = || NEWEST.lock().unwrap_or_else(PoisonError::into_inner);
         let known = lock().extract_if(.., |(shape, _)| shape == self).next();
-        let circuit = known.map_or_else(|| Arc::new(self.build(3)), |(_, circuit)| circuit);
+        let circuit = known.map_or_else(|| Arc::new(self.build()), |(_, circuit)| circuit);
         let mut newest = lock();
         newest.truncate(KEPT - 1);
         newest.insert(0, (*self, Arc::clone(&circuit)));

@@ -81,10 +81,6 @@ impl RunSecret {
         key
     }
 
-    pub(super) fn masks(&self, part: u32) -> Keystream {
-        Keystream::new(PadSuite::Aes256Ctr, self.derive_key(0, part).expose())
-    }
-
     pub(super) fn duplicate(&self) -> Self {
         Self(Secret::new(*self.0.expose()))
     }

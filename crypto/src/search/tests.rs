@@ -104,42 +104,6 @@ fn search(shape: &SearchShape, sums: &[i64], hints: &[NodeHints]) -> (Vec<u64>, 
     (servers.open(), lengths.len(), lengths.iter().sum())
 }
 
-/// Returns the words of edition 5, the number of requests, and the bytes of the aggregator, the searcher and the dealer.
-fn search_unchecked(
-    shape: &SearchShape,
-    sums: &[i64],
-    hints: &[NodeHints],
-) -> (Vec<u64>, usize, [usize; 3]) {
-    let (mut rng, seeds) = (ChaCha20Rng::seed_from_u64(9), seeds());
-    let pads: Vec<u64> = sums.iter().map(|_| rng.next_u64()).collect();
-    let masked: Vec<u64> =
-        sums.iter().zip(&pads).map(|(sum, pad)| sum.cast_unsigned().wrapping_sub(*pad)).collect();
-    let (mut words, mut requests, mut bytes) = (Vec::new(), 0, [0; 3]);
-    for part in (0..).take_while(|part| shape.part(*part).is_some()) {
-        let dealing = deal(shape, part, [&seeds[0], &seeds[1]]).unwrap();
-        bytes[2] += dealing.len();
-        let role = (EvaluatorRole::Aggregator, &seeds[0]);
-        let mut aggregator =
-            Evaluator::new(role, (shape, part), (&masked, hints), dealing).unwrap();
-        let role = (EvaluatorRole::Searcher, &seeds[1]);
-        let mut searcher = Evaluator::new(role, (shape, part), (&pads, &[]), Vec::new()).unwrap();
-        let mut request = aggregator.answer(&[]).unwrap();
-        let halves = loop {
-            assert_eq!(searcher.finish(), None);
-            let answer = searcher.answer(&request).unwrap();
-            assert!(request.len().max(answer.len()) < (4 << 20) - 1024);
-            (requests, bytes[0], bytes[1]) =
-                (requests + 1, bytes[0] + request.len(), bytes[1] + answer.len());
-            request = aggregator.answer(&answer).unwrap();
-            if let Some(halves) = aggregator.finish() {
-                break halves;
-            }
-        };
-        words.extend(halves.iter().zip(searcher.finish().unwrap()).map(|(own, other)| own ^ other));
-    }
-    (words, requests, bytes)
-}
-
 /// Returns the sums and the hints of all nodes, and the words of the rule.
 fn draw_part(shape: &SearchShape, seed: u64) -> (Vec<i64>, Vec<NodeHints>, Vec<u64>) {
     let SearchRule::Gain(rule) = shape.rule else { unreachable!() };
@@ -154,13 +118,10 @@ fn draw_part(shape: &SearchShape, seed: u64) -> (Vec<i64>, Vec<NodeHints>, Vec<u
     (nodes.concat(), hints, words)
 }
 
-/// Compares both searches with the rule, and returns how many nodes split.
+/// Compares the search with the rule, and returns how many nodes split.
 fn compare(shape: &SearchShape, seed: u64) -> usize {
     let (sums, hints, words) = draw_part(shape, seed);
     assert_eq!(search(shape, &sums, &hints).0, words, "{shape:?}");
-    if !shape.rule.has_lots() {
-        assert_eq!(search_unchecked(shape, &sums, &hints).0, words, "{shape:?}");
-    }
     words.iter().filter(|word| *word & 1 == 1).count()
 }
 
@@ -175,7 +136,9 @@ fn the_circuit_opens_the_word_of_the_rule() {
     // This noise makes many curvatures negative.
     let wild = SumNoise { gradient_step: 1 << 22, curvature_step: 1 << 18, extra_l2: 1 };
     let wild = SplitRule { sum_noise: Some(wild), has_directions: true, ..loud };
-    let rules = [RULE, coarse, fine, heavy, directed, BLURRED, faint, loud, NOISY, wild];
+    let [coarse, heavy, directed] =
+        [coarse, heavy, directed].map(|rule| SplitRule { noise_bits: 1, ..rule });
+    let rules = [coarse, heavy, directed, BLURRED, faint, loud, NOISY, wild];
     for (seed, rule) in (0..).zip(rules) {
         let (mut all, mut split) = (0, 0);
         for (nodes, candidates) in
@@ -195,21 +158,12 @@ fn the_circuit_opens_the_word_of_the_rule() {
 fn a_wide_round_runs_in_parts() {
     let shape = gain(SplitRule { row_bits: 32, ..RULE }, 70, 1024);
     assert_eq!([0, 1, 2].map(|part| shape.part(part)), [Some(0..63), Some(63..70), None]);
-    let (sums, hints, words) = draw_part(&shape, 5);
-    assert_eq!(search_unchecked(&shape, &sums, &hints).0, words);
     compare(&gain(SplitRule { row_bits: 32, ..BLURRED }, 63, 1024), 5);
     compare(&gain(NOISY, 63, 1024), 5);
 }
 
 #[test]
 fn a_usual_round_has_the_stated_cost() {
-    let directed = SplitRule { has_directions: true, ..RULE };
-    for (rule, stated) in [(RULE, [197, 195, 165]), (directed, [197, 196, 166])] {
-        let shape = gain(rule, 60, 240);
-        let (sums, hints, _) = draw_part(&shape, 6);
-        let (_, requests, bytes) = search_unchecked(&shape, &sums, &hints);
-        assert_eq!((requests, bytes.map(|bytes| bytes / (60 * 240))), (33, stated));
-    }
     for (rule, stated) in [(BLURRED, (64, 173)), (NOISY, (65, 173))] {
         let shape = gain(rule, 60, 240);
         let (sums, hints, _) = draw_part(&shape, 6);
@@ -306,21 +260,6 @@ fn noise_changes_the_values_but_not_the_winner() {
         let differing =
             exact.iter().zip(&blurred).filter(|(a, b)| a.values[value] != b.values[value]);
         assert!(differing.count() > 100, "value {value}");
-    }
-}
-
-#[test]
-fn messages_of_a_wrong_length_are_rejected() {
-    let (shape, seeds) = (gain(RULE, 2, 3), seeds());
-    let inputs = (&[0; 22][..], &[][..]);
-    let new = |role, dealing| Evaluator::new((role, &seeds[0]), (&shape, 0), inputs, dealing);
-    let (role, blurred) =
-        (EvaluatorRole::Searcher, SearchShape { rule: SearchRule::Gain(BLURRED), ..shape });
-    assert!(Evaluator::new((role, &seeds[0]), (&blurred, 0), inputs, Vec::new()).is_err());
-    assert!(new(EvaluatorRole::Aggregator, vec![0; 100]).is_err());
-    for len in [1, 127, 129, 1 << 20] {
-        let mut searcher = new(EvaluatorRole::Searcher, Vec::new()).unwrap();
-        assert_eq!(searcher.answer(&vec![0; len]), Err(MalformedStep), "{len}");
     }
 }
 

@@ -675,11 +675,7 @@ pub fn check_sum_scheme(scheme: &dyn SumScheme, fixture: &KeyFixture, shape: Sum
     };
     let keys: [KeyedNonce<'_>; 0] = [];
     let contributor = |step: usize, state: &[u8]| {
-        scheme.contributor(
-            step,
-            &context,
-            &StepInput { keys: &keys, state, ..StepInput::default() },
-        )
+        scheme.contributor(step, &context, &StepInput { keys: &keys, state })
     };
     let length = |step: usize| {
         let total = scheme.encoded_len(&shape, step).and_then(|len| len.total(shape.dim));

@@ -1,134 +1,23 @@
-//! Implements a job as its author wrote it, in a file, in flags, in Python or in a request.
-
-use std::collections::BTreeMap;
+//! Reads, edits and prints a [`JobSpec`] before it is resolved.
 
 use quorate_protocols::internal::DescribedColumn;
 use quorate_protocols::rejection::Rejection;
-// The list of workloads names the types of their tables.
-use quorate_protocols::workload::*;
-use serde::Deserialize;
+use quorate_protocols::workload::{Column, Schema, TargetKind, WORKLOAD_TABLES, Workload};
 use serde::de::DeserializeOwned;
 
-use super::defaults;
-use super::general_keys::{GeneralKeys, with_general_keys};
+use super::packed::unpack_workload;
 use super::resolved::{Job, reject};
-use super::tables::{PrivacyTable, ThresholdTable};
+use super::spec::JobSpec;
+use super::stored_keys::name_job_key;
 use super::trees_draft::TreesDraft;
-use crate::legacy::carried::{CarriedByScheme, split_scheme, unpack_workload};
 use crate::remark::into_texts;
-use crate::rows::expected::{Expectations, list_expected};
+use crate::rows::expected::list_expected;
 use crate::rows::positive::{PositiveClass, choose_positive};
 use crate::schema_file::shorten_toml_error;
 use crate::table::words::warn_of_merged_levels;
 
-/// The `format` with today's defaults.
-pub(crate) const CURRENT_FORMAT: u32 = 2;
-
-/// The type of a workload's table in a draft.
-macro_rules! draft_table {
-    (boost, $table:ty) => {
-        TreesDraft
-    };
-    ($key:ident, $table:ty) => {
-        $table
-    };
-}
-
-macro_rules! define_draft {
-    ($(
-        $variant:ident($spec:ty) is $kind:ident, $input:ident
-        $(in $key:ident($table:ty))? $(mod $module:ident($module_table:ty))?;
-    )*) => {
-        /// The keys of a job, which [`JobSpec`](super::JobSpec) and [`NewerKeys`](super::NewerKeys)
-        /// document. [`JobDraft::resolve`] gives them their effect.
-        ///
-        /// The struct is flat because `#[serde(flatten)]` loses the lines of errors.
-        #[derive(Clone, Debug, Default, Deserialize)]
-        #[serde(deny_unknown_fields, expecting = "the keys of a job")]
-        pub struct JobDraft {
-            pub format: Option<u32>,
-            pub title: String,
-            #[serde(default = "defaults::scheme")]
-            pub scheme: String,
-            #[serde(default = "defaults::suite", rename = "pad_cipher", alias = "suite")]
-            pub suite: String,
-            #[serde(default = "defaults::ring", rename = "modulus_bits", alias = "ring")]
-            pub ring: u32,
-            #[serde(default = "defaults::frac_bits")]
-            pub frac_bits: u8,
-            #[serde(default = "defaults::clip")]
-            pub clip: f64,
-            pub max_parties: u32,
-            #[serde(default)]
-            pub quorum: u32,
-            #[serde(default = "defaults::k_min")]
-            pub k_min: u32,
-            #[serde(default)]
-            pub colluders: u32,
-            #[serde(default = "defaults::collect_seconds")]
-            #[serde(rename = "round_timeout_seconds", alias = "collect_seconds")]
-            pub collect_seconds: f64,
-            #[serde(default = "defaults::grace_seconds")]
-            #[serde(rename = "straggler_grace_seconds", alias = "grace_seconds")]
-            pub grace_seconds: f64,
-            #[serde(default = "defaults::key_seconds")]
-            pub key_seconds: f64,
-            #[serde(default = "defaults::max_attempts")]
-            pub max_attempts: u16,
-            #[serde(rename = "validation_fraction", alias = "held_out")]
-            pub held_out: Option<f64>,
-            pub fair: Option<Fairness>,
-            pub robust: Option<Robust>,
-            pub privacy: Option<PrivacyTable>,
-            pub threshold: Option<ThresholdTable>,
-            pub sealed: Option<bool>,
-            pub positive: Option<String>,
-            pub match_names: Option<bool>,
-            pub prove_bound: Option<bool>,
-            pub scaling: Option<BTreeMap<String, ColumnScaling>>,
-            pub monotone: Option<BTreeMap<String, i8>>,
-            pub validation_date: Option<String>,
-            pub vertical_edition: Option<u8>,
-            pub expected: Option<Expectations>,
-            pub sum: Option<SumSpec>,
-            $(
-                $(pub $key: Option<draft_table!($key, $table)>,)?
-                $(pub $module: Option<$module_table>,)?
-            )*
-            pub(crate) next: Option<String>,
-            /// A workload that a program has given instead of a table.
-            #[serde(skip)]
-            pub(crate) workload: Option<Workload>,
-            /// The table `[tune.boost]`, once [`JobDraft::trees_mut`] has lent it out.
-            #[serde(skip)]
-            pub(crate) tuned_trees: Option<TreesDraft>,
-        }
-
-        impl JobDraft {
-            /// Takes all workloads out, except one in `next`.
-            pub(crate) fn take_workloads(&mut self) -> impl Iterator<Item = Workload> + use<> {
-                self.return_tuned_trees();
-                let tables = [
-                    self.sum.take().map(Workload::from),
-                    $(
-                        $(self.$key.take().map(Workload::from),)?
-                        $(self.$module.take().map(Workload::from),)?
-                    )*
-                    self.workload.take(),
-                ];
-                tables.into_iter().flatten()
-            }
-        }
-    };
-}
-
-quorate_protocols::list_workloads!(define_draft);
-
-impl JobDraft {
+impl JobSpec {
     /// Reads a job file. `positive` may stand beside the classes, too, as in schema files.
-    ///
-    /// A file gets an edition and a proof that a request does not, because a request may come from
-    /// an earlier client, whose parties have neither.
     ///
     /// # Errors
     /// What is wrong with the text, with its line.
@@ -139,64 +28,48 @@ impl JobDraft {
         let columns: Vec<DescribedColumn> = find_nested(&table, "columns").unwrap_or_default();
         let stated = list_expected(columns.into_iter().map(|own| (own.0.name, own.1)));
         draft.expected = draft.expected.or(Some(stated).filter(|own| !own.is_empty()));
-        if !draft.may_seal()
-            && let Some(trees) = draft.boost.as_mut().filter(|trees| trees.edition.is_none())
-            && let Some(edition) = defaults::edition(&draft.scheme, &trees.to_spec())
-        {
-            trees.preset_edition(edition);
-        }
-        draft.prefer_proof();
         Ok(draft)
     }
 
-    /// Returns the draft with `format = 2`. Of the settings of its trees, only the `chosen` keys
-    /// count as written, and private trees are rules.
+    /// Returns the text of a job file.
+    ///
+    /// # Errors
+    /// Fails if TOML cannot represent a value, such as a seed above 2^63.
+    pub fn to_toml(&self) -> Result<String, toml::ser::Error> {
+        let rename = |line: &str| match line.split_once(" = ") {
+            Some((key, value)) => format!("{} = {value}\n", name_job_key(key)),
+            None => format!("{line}\n"),
+        };
+        Ok(toml::to_string(self)?.lines().map(rename).collect())
+    }
+
+    /// Returns the job with the last of two classes as `positive`, so that its file says which one it looks for.
+    #[doc(hidden)]
     #[must_use]
-    pub fn with_current_defaults(mut self, chosen: &[&str]) -> Self {
-        self.format = Some(CURRENT_FORMAT);
-        if let Some(trees) = self.trees_mut() {
-            trees.keep_only(chosen);
-            trees.prefers_rules = true;
-        }
-        self.prefer_proof();
+    pub fn naming_positive(mut self) -> Self {
+        let classes = self.classes_mut().filter(|classes| classes.len() == 2);
+        self.positive = classes.and_then(|classes| classes.last().cloned());
         self
     }
 
-    fn prefer_proof(&mut self) {
-        if defaults::proves_bound(&self.scheme, self.robust) {
-            self.prove_bound.get_or_insert(true);
-        }
-    }
-
-    /// Returns whether the job has `format = 2`.
-    #[must_use]
-    pub fn has_current_format(&self) -> bool {
-        self.format == Some(CURRENT_FORMAT)
-    }
-
-    /// Returns whether the omitted keys of `[boost]` may get the defaults of sealed trees.
-    pub(crate) fn may_seal(&self) -> bool {
-        self.has_current_format()
-            || self.sealed == Some(true)
-            || self.boost.as_ref().is_some_and(|trees| trees.to_spec().is_sealed())
-    }
-
     /// Returns the table `[boost]` or `[tune.boost]`.
+    #[doc(hidden)]
     pub fn trees_mut(&mut self) -> Option<&mut TreesDraft> {
-        if let Some(trees) = self.tune.as_mut().and_then(|tune| tune.boost.take()) {
-            self.tuned_trees = Some(trees.into());
-        }
-        self.boost.as_mut().or(self.tuned_trees.as_mut())
+        self.boost.as_mut().or(self.tune.as_mut().and_then(|tune| tune.boost.as_mut()))
     }
 
-    pub(crate) fn return_tuned_trees(&mut self) {
-        if let (Some(tune), Some(trees)) = (&mut self.tune, self.tuned_trees.take()) {
-            tune.boost = Some(trees.to_spec());
-        }
+    /// Rejects a schema that names people or accounts, so that it need not be sent to find out.
+    ///
+    /// # Errors
+    /// As [`Job::check_values`]. The aggregator reports all other faults.
+    #[doc(hidden)]
+    pub fn check_values(&self) -> Result<(), Rejection> {
+        self.clone().into_job().map_or(Ok(()), |job| job.check_values())
     }
 
     /// Returns whether the job trains boosted trees, so that its settings depend on the services.
     #[must_use]
+    #[doc(hidden)]
     pub fn has_trees(&self) -> bool {
         self.clone().into_job().is_ok_and(|job| match &job.workload {
             Workload::Tune(tune) => tune.boost.is_some(),
@@ -209,6 +82,7 @@ impl JobDraft {
     ///
     /// # Errors
     /// When `positive` names none of two classes.
+    #[doc(hidden)]
     pub fn settle_positive(&mut self) -> Result<Option<PositiveClass>, Rejection> {
         let named = self.positive.take();
         match (self.classes_mut(), named) {
@@ -261,24 +135,22 @@ impl JobDraft {
 
     /// Returns a warning for each column whose listed levels or classes no table can keep apart.
     #[must_use]
+    #[doc(hidden)]
     pub fn warn_of_merged_levels(&self) -> Vec<String> {
         let Ok(job) = self.clone().into_job() else { return Vec::new() };
         into_texts(warn_of_merged_levels(&job.workload))
     }
 
-    /// Returns the job without the effect of the keys that a [`JobSpec`](super::JobSpec) lacks.
-    pub(crate) fn into_job(mut self) -> Result<Job, Rejection> {
+    /// Returns the job as it is written, before [`JobSpec::resolve`] applies its keys.
+    pub(super) fn into_job(mut self) -> Result<Job, Rejection> {
         let packed = self.next.as_deref().map(unpack_workload).transpose()?;
         let mut workloads = self.take_workloads().chain(packed);
         let (Some(workload), None) = (workloads.next(), workloads.next()) else {
             let keys: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
             return Err(reject(format!("a job must have exactly one of [{}]", keys.join("], ["))));
         };
-        let CarriedByScheme { scheme, proves_bound, vertical_edition } = split_scheme(self.scheme);
-        self.scheme = scheme;
-        let expected = self.expected.unwrap_or_default();
-        let general = with_general_keys!(self => GeneralKeys {});
-        Ok(Job { general, workload, proves_bound, vertical_edition, expected, way_to_seal: None })
+        let (proves_bound, vertical_edition, way_to_seal) = (false, 1, None);
+        Ok(Job { general: self, workload, proves_bound, vertical_edition, way_to_seal })
     }
 }
 

@@ -2,19 +2,70 @@
 //!
 //! The source is the comment on each field of a table. It has a description, then optionally `Default: ….` and `Limits: ….`
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use quorate_protocols::workload::{NamedSchemas, WORKLOAD_TABLES, add_schemas};
 use serde::Serialize;
 use serde_json::Value;
+use utoipa::openapi::{Ref, RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
-use super::file::JobFile;
-use super::renamed_keys::standard_key;
+use super::JobSpec;
+use super::stored_keys::STORED_KEYS;
 use crate::schema_file::keys::SchemaKeys;
 
 /// Returns the names and texts of the example job files of all workloads.
 pub fn job_examples() -> impl Iterator<Item = (&'static str, &'static str)> {
     WORKLOAD_TABLES.iter().flat_map(|table| table.definition.examples).copied()
+}
+
+/// The JSON schema of a [`JobSpec`] with those of all workload tables.
+#[derive(Debug)]
+pub struct JobSchema;
+
+impl PartialSchema for JobSchema {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = JobSpec::schema();
+        if let RefOr::T(Schema::Object(job)) = &mut schema {
+            for table in WORKLOAD_TABLES {
+                let name = (table.add_schemas)(&mut Vec::new());
+                job.properties.insert(table.key.to_owned(), Ref::from_schema_name(name).into());
+            }
+        }
+        schema
+    }
+}
+
+impl ToSchema for JobSchema {
+    fn name() -> Cow<'static, str> {
+        JobSpec::name()
+    }
+
+    fn schemas(schemas: &mut NamedSchemas) {
+        let mut added = Vec::new();
+        JobSpec::schemas(&mut added);
+        for table in WORKLOAD_TABLES {
+            (table.add_schemas)(&mut added);
+        }
+        for (_, schema) in &mut added {
+            use_job_keys(schema);
+        }
+        schemas.extend(added);
+    }
+}
+
+/// Renames the properties that model files store under another key.
+fn use_job_keys(schema: &mut RefOr<Schema>) {
+    let RefOr::T(Schema::Object(table)) = schema else { return };
+    for (stored, written) in STORED_KEYS {
+        if let Some(property) = table.properties.remove(stored) {
+            table.properties.insert(written.to_owned(), property);
+        }
+        if let Some(required) = table.required.iter_mut().find(|name| *name == stored) {
+            written.clone_into(required);
+        }
+    }
 }
 
 /// The documentation of one key.
@@ -48,7 +99,7 @@ impl Default for KeyCatalog {
     fn default() -> Self {
         let mut schemas = NamedSchemas::new();
         let mut sections = BTreeMap::from([
-            ("Job", add_schemas::<JobFile>(&mut schemas)),
+            ("Job", add_schemas::<JobSchema>(&mut schemas)),
             ("Schema files", add_schemas::<SchemaKeys>(&mut schemas)),
             ("Privacy", "PrivacyTable".to_owned()),
             ("Threshold", "ThresholdTable".to_owned()),
@@ -56,9 +107,8 @@ impl Default for KeyCatalog {
             ("Columns", "Column".to_owned()),
         ]);
         for table in WORKLOAD_TABLES {
-            sections.insert(table.key, (table.add_schemas)(&mut schemas));
+            sections.insert(table.key, (table.add_schemas)(&mut Vec::new()));
         }
-        // The last schema of a name is kept. For workload tables it has the names of the fields, without aliases.
         let to_json = |(name, schema)| (name, serde_json::to_value(schema).unwrap_or_default());
         Self { schemas: schemas.into_iter().map(to_json).collect(), sections }
     }
@@ -90,10 +140,9 @@ impl KeyCatalog {
         }
         let is_required = |name: &str| elements(&schema["required"]).any(|known| known == name);
         let mut fields: Vec<_> = schema["properties"].as_object().into_iter().flatten().collect();
-        fields.retain(|(_, value)| value["deprecated"] != true);
-        fields.sort_by_key(|(name, _)| (!is_required(name), standard_key(name)));
+        fields.sort_by_key(|(name, _)| (!is_required(name), name.as_str()));
         for (name, value) in fields {
-            let path = format!("{prefix}{}", standard_key(name));
+            let path = format!("{prefix}{name}");
             self.add_key(path, value, is_required(name), None, keys);
         }
     }

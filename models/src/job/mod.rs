@@ -1,19 +1,16 @@
 //! Jobs as people write them and read about them: job files, and the status of a job.
 //!
-//! Inside Quorate, every entrance reads a `JobDraft` and resolves it once to a `Job`, which becomes
-//! a request or a manifest. [`JobFile`] and [`JobSpec`] are the types for programs.
+//! Every entrance writes a [`JobSpec`]. The aggregator resolves it once to a `Job`, which becomes a manifest.
 
 mod bound;
-mod current_format;
+mod conventions;
 mod defaults;
-pub(crate) mod draft;
-mod file;
-pub(crate) mod general_keys;
+mod draft;
 mod keys;
+mod packed;
 pub(crate) mod payments;
 #[cfg(test)]
 mod reference_tests;
-mod renamed_keys;
 pub(crate) mod resolve;
 pub(crate) mod resolved;
 mod scaling;
@@ -21,6 +18,7 @@ mod sealing;
 mod skew;
 pub(crate) mod spec;
 mod status;
+mod stored_keys;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -28,11 +26,10 @@ pub(crate) mod trees_draft;
 mod vertical;
 mod waits;
 
-pub use file::{JobFile, NewerKeys};
-pub use keys::{JobFileKey, KeyCatalog, job_examples};
+pub use keys::{JobFileKey, JobSchema, KeyCatalog, job_examples};
 pub use quorate_protocols::internal::{BudgetQuery, GivenDataSet};
 use quorate_protocols::json::Hex32;
-pub use renamed_keys::RENAMED_KEYS;
 pub use spec::JobSpec;
 pub use status::{EarlierModel, JobCompanions, JobOutcome, JobStatus, LeftParty, ThresholdStatus};
+pub use stored_keys::name_job_key;
 pub use tables::{CreateQuery, JobsQuery, PrivacyTable, ThresholdTable};

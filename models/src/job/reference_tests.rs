@@ -6,8 +6,8 @@ use std::path::Path;
 use quorate_protocols::workload::{WORKLOAD_TABLES, WorkloadTable};
 use serde_json::{Value, json};
 
-use super::renamed_keys::{released_key, standard_key};
-use super::{JobFile, JobFileKey, KeyCatalog, RENAMED_KEYS, job_examples};
+use super::stored_keys::{STORED_KEYS, name_job_key};
+use super::{JobFileKey, JobSpec, KeyCatalog, job_examples};
 use crate::schema_file::PartySchema;
 
 fn is_workload(key: &str) -> bool {
@@ -129,7 +129,7 @@ fn locate(pointer: &str) -> (&str, String) {
 fn accepted_keys(error: &serde_json::Error) -> Vec<String> {
     let message = error.to_string();
     let (_, expected) = message.split_once("expected").unwrap_or_else(|| panic!("{message}"));
-    expected.split('`').skip(1).step_by(2).map(|key| standard_key(key).to_owned()).collect()
+    expected.split('`').skip(1).step_by(2).map(|key| name_job_key(key).to_owned()).collect()
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn the_job_reference_has_every_key_that_the_parser_accepts() {
             let mut job = job.clone();
             *job.pointer_mut(&pointer).unwrap() = json!({ "unknown": 1 });
             let (section, prefix) = locate(&pointer);
-            check(section, &prefix, serde_json::from_value::<JobFile>(job).unwrap_err());
+            check(section, &prefix, serde_json::from_value::<JobSpec>(job).unwrap_err());
         }
     }
     check(
@@ -172,9 +172,7 @@ fn the_job_reference_has_every_key_that_the_parser_accepts() {
 #[test]
 fn the_job_reference_has_the_defaults_that_the_parser_uses() {
     let (catalog, mut compared) = (KeyCatalog::default(), 0);
-    for mut job in sample_jobs() {
-        // The page lists the defaults of format 1.
-        job.as_object_mut().unwrap().remove("format");
+    for job in sample_jobs() {
         for pointer in table_pointers(&job, "") {
             let (section, prefix) = locate(&pointer);
             for key in catalog.keys(section) {
@@ -182,16 +180,21 @@ fn the_job_reference_has_the_defaults_that_the_parser_uses() {
                 else {
                     continue;
                 };
-                let default = key.default.rsplit("; in format 1, ").next().unwrap();
-                let literal = default.strip_prefix('`').and_then(|text| text.strip_suffix('`'));
+                let literal = key.default.strip_prefix('`').and_then(|text| text.strip_suffix('`'));
                 let mut job = job.clone();
                 job.pointer_mut(&pointer).unwrap().as_object_mut().unwrap().remove(name);
-                let parsed = serde_json::from_value::<JobFile>(job);
+                let parsed = serde_json::from_value::<JobSpec>(job);
                 assert!(!key.is_required || parsed.is_err(), "{pointer}/{name} is optional");
                 if let Some(literal) = literal {
                     let documented: Value = toml::from_str(&format!("value = {literal}")).unwrap();
-                    let parsed = serde_json::to_value(parsed.unwrap()).unwrap();
-                    let used = parsed.pointer(&format!("{pointer}/{}", released_key(name)));
+                    let mut parsed = parsed.unwrap();
+                    if let Some(trees) = parsed.trees_mut() {
+                        *trees = trees.to_spec().into();
+                    }
+                    let parsed = serde_json::to_value(parsed).unwrap();
+                    let find = |name: &str| parsed.pointer(&format!("{pointer}/{name}"));
+                    let stored = STORED_KEYS.iter().find(|(_, written)| *written == name);
+                    let used = find(name).or_else(|| find(stored?.0));
                     assert_eq!(used, Some(&documented["value"]), "{pointer}/{name}");
                     compared += 1;
                 }
@@ -202,28 +205,16 @@ fn the_job_reference_has_the_defaults_that_the_parser_uses() {
 }
 
 #[test]
-fn old_and_standard_keys_give_the_same_job_and_json_keeps_the_old_keys() {
+fn a_job_survives_a_file_and_a_request_and_its_file_has_no_key_of_a_model_file() {
     let boost = job_examples().find(|(name, _)| *name == "boost").unwrap().1;
     let boost = boost.replace("[boost]", "pad_cipher = \"chacha20\"\nvalidation_fraction = 0.2\n[boost]\nsubsample = 0.5\ncolsample = 0.25");
-    let mut renamed = BTreeSet::new();
     for text in job_examples().map(|(_, text)| text).chain([boost.as_str()]) {
-        let job = JobFile::read(text).unwrap();
+        let job = JobSpec::read(text).unwrap();
         let (json, written) = (serde_json::to_string(&job).unwrap(), job.to_toml().unwrap());
-        assert_eq!(JobFile::read(&written).unwrap(), job);
-        assert_eq!(serde_json::from_str::<JobFile>(&json).unwrap(), job);
-        for (old, new) in RENAMED_KEYS {
-            let (old_line, new_line) = (format!("\n{old} = "), format!("\n{new} = "));
-            assert!(!text.contains(&old_line) && !written.contains(&old_line), "{old}");
-            assert!(!json.contains(&format!("\"{new}\":")), "{new}");
-            if text.contains(&new_line) {
-                assert_eq!(JobFile::read(&text.replace(&new_line, &old_line)).unwrap(), job);
-                let both = text.replace(&new_line, &format!("{old_line}1{new_line}"));
-                assert!(JobFile::read(&both).is_err(), "{old}");
-                renamed.insert(old);
-            }
+        assert_eq!(JobSpec::read(&written).unwrap(), job);
+        assert_eq!(serde_json::from_str::<JobSpec>(&json).unwrap(), job);
+        for (stored, _) in STORED_KEYS {
+            assert!(!written.contains(&format!("\n{stored} = ")), "{stored}");
         }
     }
-    assert_eq!(renamed.len(), RENAMED_KEYS.len());
-    let page = page();
-    assert!(RENAMED_KEYS.iter().all(|(old, _)| !page.contains(&format!("`{old}`"))));
 }

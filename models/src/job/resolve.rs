@@ -1,46 +1,40 @@
 //! Implements the one way from a draft to a job, for every entrance.
 
-use quorate_protocols::internal::LAST_EDITION;
+use quorate_crypto::keys::VerifyKey;
+use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::rejection::Rejection;
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ByName, ColumnRole, SumSpec, Workload};
 
-use super::draft::{CURRENT_FORMAT, JobDraft};
+use super::defaults;
 use super::resolved::{Job, reject};
 use super::sealing::SealingChoice;
+use super::spec::JobSpec;
 use crate::table::words::keep_spellings;
 
 /// The validation rows of a job that needs some and names no fraction, in thousandths.
 const DEFAULT_VALIDATION_PERMILLE: u16 = 200;
 
-/// The edition of vertical jobs from flags.
-pub const LAST_VERTICAL_EDITION: u8 = 4;
+/// The only `format` of job files.
+const FORMAT: u32 = 2;
 
-/// What the services that will run a job can do.
-#[derive(Clone, Copy, Debug)]
-pub struct Services {
-    /// The latest edition of sealed trees that all services support, if there are two authorities.
-    pub sealed_edition: Option<u8>,
-}
+/// The `vertical_edition` of a job whose `batch`, if it has one, is the program's choice.
+pub const GROWING_BATCHES_EDITION: u8 = 4;
+/// The `vertical_edition` of a job whose author has set `batch`.
+const FIXED_BATCHES_EDITION: u8 = 5;
 
-impl Services {
-    /// Returns services of this version, which can seal if there are two authorities.
-    #[must_use]
-    pub fn current(can_seal: bool) -> Self {
-        Self { sealed_edition: can_seal.then_some(LAST_EDITION) }
-    }
-}
-
-impl JobDraft {
-    /// Chooses the defaults that depend on other keys or on the `services`, and applies every key.
+impl JobSpec {
+    /// Chooses the defaults that depend on other keys or on the number of `authorities`, and applies every key.
     ///
     /// # Errors
     /// If `format` is unknown, or keys contradict each other or the services.
     /// [`Job::into_manifest`] checks the limits of each value.
-    pub fn resolve(mut self, services: Services) -> Result<Job, Rejection> {
-        if let Some(format) = self.format.filter(|format| !(1..=CURRENT_FORMAT).contains(format)) {
+    #[doc(hidden)]
+    pub fn resolve(mut self, authorities: usize) -> Result<Job, Rejection> {
+        if let Some(format) = self.format.filter(|format| *format != FORMAT) {
             return Err(reject(format!(
-                "format is {format}; this version reads the formats 1 and 2, so set format = 2, or \
-                 upgrade Quorate"
+                "format is {format}, but this version reads only format {FORMAT}; remove the key, and see \
+                 docs/upgrading.md for the defaults that change"
             )));
         }
         self.assign_roles()?;
@@ -48,45 +42,43 @@ impl JobDraft {
         if self.positive.is_some() {
             self.settle_positive()?;
         }
-        let is_current = self.has_current_format();
-        let sealing =
-            SealingChoice { is_current, sealed: self.sealed, latest: services.sealed_edition };
-        let (trees, scaling) = (self.trees_mut().cloned(), self.scaling.take());
-        let (prove_bound, match_names) = (self.prove_bound, self.match_names);
-        let vertical_edition = self.vertical_edition;
+        let sealing = SealingChoice { sealed: self.sealed, can_seal: authorities > 1 };
+        let trees = self.trees_mut().cloned();
+        let scaling = self.scaling.take();
 
         let mut job = self.into_job()?;
         sealing.apply(&mut job, trees)?;
-        if is_current {
-            job.apply_current_format()?;
-        }
-        if prove_bound == Some(true) {
+        job.apply_conventions()?;
+        let keys = &job.general;
+        if keys.prove_bound.unwrap_or_else(|| defaults::proves_bound(&keys.scheme, keys.robust)) {
             job.prove_bound()?;
         }
         if let Some(scaling) = scaling {
             job.declare_scaling(scaling)?;
         }
-        if match_names == Some(true) {
+        if job.general.match_names == Some(true) {
             job.match_names()?;
         }
-        if let Some(edition) = vertical_edition {
-            if !(1..=LAST_VERTICAL_EDITION).contains(&edition) {
-                return Err(reject("vertical_edition must be 1 to 4"));
-            }
-            job.vertical_edition = job.vertical_edition.max(edition);
-        }
-        let is_vertical =
-            matches!(job.workload, Workload::Vertical(_)) && job.general.scheme == "pad";
-        if job.vertical_edition > 1 && !is_vertical {
-            return Err(reject(
-                "vertical_edition requires [vertical] and the scheme pad; remove it",
-            ));
-        }
+        job.vertical_edition = job.choose_vertical_edition()?;
         Ok(job)
     }
 
-    /// Moves `monotone` and `validation_date` into the schema. With `format = 2`, settings that
-    /// need validation rows get some.
+    /// Resolves the job, and returns its manifest, as an aggregator with these authorities does.
+    ///
+    /// # Errors
+    /// As [`JobSpec::resolve`] and [`Job::into_manifest`].
+    #[doc(hidden)]
+    pub fn into_manifest(
+        self,
+        tenant: Name,
+        aggregator: VerifyKey,
+        authorities: Vec<AuthorityKey>,
+        salt: [u8; 16],
+    ) -> Result<Manifest, Rejection> {
+        self.resolve(authorities.len())?.into_manifest(tenant, aggregator, authorities, salt)
+    }
+
+    /// Moves `monotone` and `validation_date` into the schema. Settings that need validation rows get some.
     fn assign_roles(&mut self) -> Result<(), Rejection> {
         let mut roles = Vec::new();
         for (name, direction) in self.monotone.take().unwrap_or_default() {
@@ -102,7 +94,7 @@ impl JobDraft {
             }
         }
         roles.extend(self.validation_date.take().map(|name| (name, ColumnRole::ValidationDate)));
-        let may_hold_out = self.has_current_format() && self.held_out.is_none();
+        let may_hold_out = self.validation_fraction.is_none();
         let Some(trees) = self.trees_mut() else {
             let why = "monotone and validation_date require [boost] or [tune.boost]; remove them";
             return if roles.is_empty() { Ok(()) } else { Err(reject(why)) };
@@ -118,6 +110,23 @@ impl JobDraft {
 }
 
 impl Job {
+    fn choose_vertical_edition(&self) -> Result<u8, Rejection> {
+        let written = self.general.vertical_edition;
+        let Workload::Vertical(spec) = &self.workload else {
+            let why = "vertical_edition requires [vertical]; remove it";
+            return written.map_or(Ok(1), |_| Err(reject(why)));
+        };
+        let has_batches = spec.trees().is_none() && spec.needs_target();
+        match written {
+            None if has_batches => Ok(FIXED_BATCHES_EDITION),
+            None => Ok(GROWING_BATCHES_EDITION),
+            Some(edition @ 1..=FIXED_BATCHES_EDITION) => Ok(edition),
+            Some(edition) => Err(reject(format!(
+                "vertical_edition is {edition}, but it must be 1 to {FIXED_BATCHES_EDITION}; remove it"
+            ))),
+        }
+    }
+
     fn match_names(&mut self) -> Result<(), Rejection> {
         self.workload = match self.workload {
             Workload::Sum { dim, rounds, max_abs } => {

@@ -4,7 +4,6 @@ use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::schemes;
 use quorate_crypto::sum::{Family, PadSuite, Ring, SchemeInfo};
-use quorate_protocols::internal::TreeKind;
 use quorate_protocols::internal::are_weak_parameters_allowed;
 use quorate_protocols::job::{
     AuthorityKey, Deadlines, MANIFEST_VERSION, Manifest, Privacy, ThresholdSpec,
@@ -14,8 +13,7 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, JobTerms, Workload};
 use quorate_protocols::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, sealed, threshold};
 
-use super::general_keys::GeneralKeys;
-use crate::rows::expected::Expectations;
+use super::spec::JobSpec;
 use crate::schema_file::inference::identifiers::refuse_identifiers;
 
 const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the \
@@ -27,13 +25,12 @@ const NOISY_SUMS_COST: &str = "the parties add noise to the sums of these trees,
 /// A job with one workload, in which every default is chosen.
 #[derive(Clone, Debug)]
 pub struct Job {
-    pub(crate) general: GeneralKeys,
+    /// The keys outside the workload.
+    pub(crate) general: JobSpec,
     pub(crate) workload: Workload,
     pub(crate) proves_bound: bool,
     /// Its `vertical_edition`, which is 1 for other jobs.
-    pub vertical_edition: u8,
-    /// Its key `expected`, which the aggregator keeps beside the manifest.
-    pub expected: Expectations,
+    pub(crate) vertical_edition: u8,
     /// What the author must change to get sealed or private trees, if the job has exact ones.
     pub(crate) way_to_seal: Option<String>,
 }
@@ -55,12 +52,6 @@ impl Job {
     /// or whose noise costs much.
     #[must_use]
     pub fn warn_of_exact_trees(&self) -> Option<String> {
-        if let Some(risk) = self.workload.tree_kind().and_then(TreeKind::describe_replaced) {
-            return Some(format!(
-                "{risk}; to leak less, upgrade all services and parties, and train a \
-                 new model without naming an edition. Only private trees (--epsilon) bound the leak"
-            ));
-        }
         let remedy = self.way_to_seal.as_ref()?;
         Some(match self.general.privacy {
             None => format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}"),
@@ -102,7 +93,7 @@ impl Job {
         };
         let workload = settle_workload(&keys, workload, quorum)?;
         let scheme = find_scheme(&keys.scheme)?;
-        let suite = match keys.suite.as_str() {
+        let suite = match keys.pad_cipher.as_str() {
             "aes-256-ctr" => PadSuite::Aes256Ctr,
             "chacha20" => PadSuite::ChaCha20,
             other => {
@@ -111,7 +102,7 @@ impl Job {
                 )));
             }
         };
-        let ring = match keys.ring {
+        let ring = match keys.modulus_bits {
             32 => Ring::Z32,
             64 => Ring::Z64,
             other => return Err(reject(format!("modulus_bits is {other}; it must be 32 or 64"))),
@@ -150,6 +141,7 @@ impl Job {
                 2 => Manifest::SECOND_VERTICAL_EDITION,
                 3 => Manifest::THIRD_VERTICAL_EDITION,
                 4 => Manifest::FOURTH_VERTICAL_EDITION,
+                5 => Manifest::FIFTH_VERTICAL_EDITION,
                 _ => MANIFEST_VERSION,
             },
             tenant,
@@ -170,8 +162,8 @@ impl Job {
             privacy,
             verified_sum: false,
             deadlines: Deadlines {
-                collect_ms: millis("round_timeout_seconds", keys.collect_seconds)?,
-                grace_ms: millis("straggler_grace_seconds", keys.grace_seconds)?,
+                collect_ms: millis("round_timeout_seconds", keys.round_timeout_seconds)?,
+                grace_ms: millis("straggler_grace_seconds", keys.straggler_grace_seconds)?,
                 key_ms: millis("key_seconds", keys.key_seconds)?,
                 max_attempts: keys.max_attempts,
             },
@@ -196,11 +188,7 @@ pub(super) fn reject(why: impl Into<String>) -> Rejection {
 }
 
 /// Returns the workload with the general keys that change it.
-fn settle_workload(
-    keys: &GeneralKeys,
-    workload: Workload,
-    quorum: u32,
-) -> Result<Workload, Rejection> {
+fn settle_workload(keys: &JobSpec, workload: Workload, quorum: u32) -> Result<Workload, Rejection> {
     // Exact sums of second derivatives are of all parties, and of three or more.
     let allows_newton = quorum == keys.max_parties
         && keys.max_parties > keys.colluders.saturating_add(2)
@@ -244,7 +232,7 @@ fn find_scheme(name: &str) -> Result<&'static SchemeInfo, Rejection> {
 
 /// Returns how many parties hold shares of a key or of masks, and how many of them open a sum.
 fn choose_holders(
-    keys: &GeneralKeys,
+    keys: &JobSpec,
     workload: &Workload,
     scheme: &SchemeInfo,
     quorum: u32,
@@ -272,8 +260,8 @@ fn choose_holders(
 }
 
 /// The share of rows that is held out, in thousandths.
-fn held_out_permille(keys: &GeneralKeys, workload: &Workload) -> Result<Option<u16>, Rejection> {
-    let Some(share) = keys.held_out else { return Ok(None) };
+fn held_out_permille(keys: &JobSpec, workload: &Workload) -> Result<Option<u16>, Rejection> {
+    let Some(share) = keys.validation_fraction else { return Ok(None) };
     let cure = match workload.held_out_fault() {
         Some(cure) => cure,
         None if keys.privacy.is_some() && !workload.has_private_trees() => "remove it or [privacy]",

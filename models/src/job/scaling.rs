@@ -15,7 +15,7 @@ impl Job {
     ) -> Result<(), Rejection> {
         let keys = &mut self.general;
         let (Workload::Train(train), Some(robust), None, None) =
-            (&self.workload, keys.robust.take(), keys.held_out, &keys.fair)
+            (&self.workload, keys.robust.take(), keys.validation_fraction, &keys.fair)
         else {
             return Err(reject(
                 "scaling requires [train] and robust, without validation_fraction and fair; change \
@@ -36,7 +36,7 @@ mod tests {
     use quorate_protocols::wire::Name;
     use quorate_protocols::workload::{ModelError, ModelState, Moment, MomentTable, Purpose};
 
-    use super::super::JobFile;
+    use super::super::JobSpec;
     use super::*;
     use crate::learn::train::contribution;
     use crate::rows::data::Dataset;
@@ -57,7 +57,7 @@ mod tests {
     fn create(keys: &str) -> Result<Manifest, Rejection> {
         let (name, identity) = (Name::new("a").unwrap(), Identity::from_bytes(&[1; 64]));
         let authorities = vec![AuthorityKey::of(&name, 0, &identity)];
-        let job = JobFile::read(&write_job(keys)).unwrap();
+        let job = JobSpec::read(&write_job(keys)).unwrap();
         job.into_manifest(name, identity.verify_key(), authorities, [0; 16])
     }
 
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn a_drafted_scaling_is_coarse_and_survives_a_job_file() {
-        let mut job = JobFile::read(&write_job(ROBUST)).unwrap();
+        let mut job = JobSpec::read(&write_job(ROBUST)).unwrap();
         let schema = job.train.clone().unwrap().schema;
         // One year is 2^32. The mean is 61 years, and the deviation is 13 years or 0.
         for (std, mean, deviation) in [(13 << 32, 62.0, 14.0), (0, 66.0, 64.0)] {
@@ -157,8 +157,8 @@ mod tests {
                 scaling,
                 BTreeMap::from([("age".to_owned(), ColumnScaling { mean, deviation })])
             );
-            job.newer.scaling = Some(scaling);
-            assert_eq!(JobFile::read(&job.to_toml().unwrap()).unwrap(), job);
+            job.scaling = Some(scaling);
+            assert_eq!(JobSpec::read(&job.to_toml().unwrap()).unwrap(), job);
         }
     }
 }

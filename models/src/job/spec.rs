@@ -1,139 +1,193 @@
-//! Job files.
+//! Defines a job as its author writes it, in a file, in flags, in Python or in a request.
 
-use quorate_protocols::workload::{
-    AuditSpec, AverageSpec, BayesTable, BoostSpec, EvaluateSpec, EvaluatedSpec, FairSpec, Fairness,
-    PaymentsJobSpec, Robust, RobustSpec, StatsSpec, SumSpec, TrainSpec, TreeTable, TuneSpec,
-    VerticalSpec, Workload,
-};
-use serde::Serialize;
+use std::collections::BTreeMap;
+
+use quorate_protocols::json::JobRequest;
+// The list of workloads names the types of their tables.
+use quorate_protocols::workload::*;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::defaults;
+use super::packed::pack_workload;
 use super::tables::{PrivacyTable, ThresholdTable};
-use crate::legacy::carried::pack_workload;
+use super::trees_draft::{TreesDraft, TuneDraft};
+use crate::rows::expected::Expectations;
 
-/// A job as its author writes it, in TOML or JSON. It has exactly one workload table.
-///
-/// The fields keep their released names, which are also the keys in serialized JSON. A job file can
-/// use the standard names in [`RENAMED_KEYS`](super::RENAMED_KEYS) instead.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct JobSpec {
-    /// Title that people see. Limits: at most 200 bytes, no control characters.
-    pub title: String,
-    /// Encryption scheme. Default: `"pad"`. Limits: `"pad"`, `"rlwe"`, `"secagg-plus"`,
-    /// `"ddh-mcfe"`, `"elgamal"` or `"paillier"`.
-    #[serde(default = "defaults::scheme")]
-    pub scheme: String,
-    /// Cipher that generates the pads. Default: `"aes-256-ctr"`. Limits: `"aes-256-ctr"` or
-    /// `"chacha20"`.
-    #[serde(default = "defaults::suite")]
-    pub suite: String,
-    /// Size of a word of the sum, in bits. The job is rejected if a sum could overflow. Default:
-    /// `64`. Limits: 32 or 64.
-    #[serde(default = "defaults::ring")]
-    pub ring: u32,
-    /// Number of fractional bits in the fixed-point encoding of real numbers. Default: `24`.
-    /// Limits: 0 to 40.
-    #[serde(default = "defaults::frac_bits")]
-    pub frac_bits: u8,
-    /// Maximum absolute value of a real number. Larger numbers are clipped, but in an exact
-    /// `[average]` they void the sum. Default: `64.0`. Limits: above 0; `clip` x 2^`frac_bits` from
-    /// 1 to below 2^62.
-    #[serde(default = "defaults::clip")]
-    pub clip: f64,
-    /// Maximum number of parties in a round. Limits: at most 1,024.
-    pub max_parties: u32,
-    /// Number of parties that must submit in a round. Default: all parties in `[average]`,
-    /// `[boost]`, `[tune]` and with `robust.groups`, otherwise required. Limits: at most
-    /// `max_parties`.
-    #[serde(default)]
-    pub quorum: u32,
-    /// Minimum number of honest parties in every decrypted sum. Default: `2`. Limits: at least 2.
-    #[serde(default = "defaults::k_min")]
-    pub k_min: u32,
-    /// Number of parties that may collude (c). Default: `0`.
-    #[serde(default)]
-    pub colluders: u32,
-    /// Time that parties have to compute and submit in a round, in seconds. Default: `600.0`.
-    /// Limits: above 0, at most 30 days.
-    #[serde(default = "defaults::collect_seconds")]
-    pub collect_seconds: f64,
-    /// Time to wait for more parties after the minimum number of contributors has submitted, in
-    /// seconds. Default: `5.0`. Limits: at most 30 days.
-    #[serde(default = "defaults::grace_seconds")]
-    pub grace_seconds: f64,
-    /// Time after a round's deadline during which the authorities still approve its decryption, in
-    /// seconds. Default: `600.0`. Limits: above 0, at most 30 days.
-    #[serde(default = "defaults::key_seconds")]
-    pub key_seconds: f64,
-    /// Number of attempts at a round before the job fails. The job also waits this many times
-    /// `round_timeout_seconds` for enough parties. Default: `8`. Limits: 1 to 65,535.
-    #[serde(default = "defaults::max_attempts")]
-    pub max_attempts: u16,
-    /// Fraction of its rows that every party excludes from training to measure the model's quality.
-    /// It is rounded to thousandths. Limits: 0.01 to 0.5; only with `[boost]`, or `[train]` without
-    /// `steps`; with `[privacy]`, only for private trees.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub held_out: Option<f64>,
-    /// Trains a model that treats groups of people alike, for example
-    /// `{ column = "sex", by = "weights" }`. Limits: only with `[train]`; not with
-    /// `validation_fraction`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fair: Option<Fairness>,
-    /// Limits the influence of parties that lie, for example `{ groups = 5 }`. Limits: only with
-    /// `[train]`; not with `steps`, `validation_fraction` or `fair`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub robust: Option<Robust>,
-    /// Differential privacy. Without this table, the sums are exact.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub privacy: Option<PrivacyTable>,
-    /// Key holders of a threshold scheme. Limits: only with the schemes `"elgamal"` and
-    /// `"paillier"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub threshold: Option<ThresholdTable>,
-    /// Sums of integer vectors.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sum: Option<SumSpec>,
-    /// Training of a model.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub train: Option<TrainSpec>,
-    /// A decision tree.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tree: Option<TreeTable>,
-    /// Naive Bayes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bayes: Option<BayesTable>,
-    /// A linear model over columns that different parties hold.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub vertical: Option<VerticalSpec>,
-    /// A forest that a payment network trains with its banks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub payments: Option<PaymentsJobSpec>,
-    /// Weighted means of real vectors.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub average: Option<AverageSpec>,
-    /// Statistics of a table.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stats: Option<StatsSpec>,
-    /// Boosted trees.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub boost: Option<BoostSpec>,
-    /// The best settings of a training.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tune: Option<TuneSpec>,
-    /// How a finished model does on other rows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub evaluate: Option<EvaluateSpec>,
-    /// Whether models give away who was in their training.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub audit: Option<AuditSpec>,
-    /// A workload in packed form, instead of a workload table.
-    /// `quorate job create --from MODEL.json` writes it to continue a training, and `--audit`
-    /// writes it to audit a model. Limits: at most 4 MiB.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
+/// Defines [`JobSpec`] with the listed workload tables.
+macro_rules! define_spec {
+    ($($key:ident: $table:ty,)*) => {
+        /// A job as its author writes it, in TOML or JSON. It has exactly one workload table.
+        ///
+        /// The aggregator chooses the defaults that depend on other keys or on its authorities.
+        // The struct is flat because `#[serde(flatten)]` loses the lines of errors.
+        #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+        #[serde(deny_unknown_fields, expecting = "the keys of a job")]
+        pub struct JobSpec {
+            /// Title that people see. Limits: at most 200 bytes, no control characters.
+            pub title: String,
+            /// Encryption scheme. Default: `"pad"`. Limits: `"pad"`, `"rlwe"`, `"secagg-plus"`,
+            /// `"ddh-mcfe"`, `"elgamal"` or `"paillier"`.
+            #[serde(default = "defaults::scheme")]
+            pub scheme: String,
+            /// Cipher that generates the pads. Default: `"aes-256-ctr"`. Limits: `"aes-256-ctr"` or
+            /// `"chacha20"`.
+            #[serde(default = "defaults::pad_cipher")]
+            pub pad_cipher: String,
+            /// Size of a word of the sum, in bits. The job is rejected if a sum could overflow. Default:
+            /// `64`. Limits: 32 or 64.
+            #[serde(default = "defaults::modulus_bits")]
+            pub modulus_bits: u32,
+            /// Number of fractional bits in the fixed-point encoding of real numbers. Default: `24`.
+            /// Limits: 0 to 40.
+            #[serde(default = "defaults::frac_bits")]
+            pub frac_bits: u8,
+            /// Maximum absolute value of a real number. Larger numbers are clipped, but in an exact
+            /// `[average]` they void the sum. Default: `64.0`. Limits: above 0; `clip` x 2^`frac_bits` from
+            /// 1 to below 2^62.
+            #[serde(default = "defaults::clip")]
+            pub clip: f64,
+            /// Maximum number of parties in a round. Limits: at most 1,024.
+            pub max_parties: u32,
+            /// Number of parties that must submit in a round. Default: all parties in `[average]`,
+            /// `[boost]`, `[tune]` and with `robust.groups`, otherwise required. Limits: at most
+            /// `max_parties`.
+            #[serde(default)]
+            pub quorum: u32,
+            /// Minimum number of honest parties in every decrypted sum. Default: `2`. Limits: at least 2.
+            #[serde(default = "defaults::k_min")]
+            pub k_min: u32,
+            /// Number of parties that may collude (c). Default: `0`.
+            #[serde(default)]
+            pub colluders: u32,
+            /// Time that parties have to compute and submit in a round, in seconds. Default: `600.0`.
+            /// Limits: above 0, at most 30 days.
+            #[serde(default = "defaults::round_timeout_seconds")]
+            pub round_timeout_seconds: f64,
+            /// Time to wait for more parties after the minimum number of contributors has submitted, in
+            /// seconds. Default: `5.0`. Limits: at most 30 days.
+            #[serde(default = "defaults::straggler_grace_seconds")]
+            pub straggler_grace_seconds: f64,
+            /// Time after a round's deadline during which the authorities still approve its decryption, in
+            /// seconds. Default: `600.0`. Limits: above 0, at most 30 days.
+            #[serde(default = "defaults::key_seconds")]
+            pub key_seconds: f64,
+            /// Number of attempts at a round before the job fails. The job also waits this many times
+            /// `round_timeout_seconds` for enough parties. Default: `8`. Limits: 1 to 65,535.
+            #[serde(default = "defaults::max_attempts")]
+            pub max_attempts: u16,
+            /// Fraction of its rows that every party excludes from training to measure the model's quality.
+            /// It is rounded to thousandths. Limits: 0.01 to 0.5; only with `[boost]`, or `[train]` without
+            /// `steps`; with `[privacy]`, only for private trees.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub validation_fraction: Option<f64>,
+            /// Trains a model that treats groups of people alike, for example
+            /// `{ column = "sex", by = "weights" }`. Limits: only with `[train]`; not with
+            /// `validation_fraction`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub fair: Option<Fairness>,
+            /// Limits the influence of parties that lie, for example `{ groups = 5 }`. Limits: only with
+            /// `[train]`; not with `steps`, `validation_fraction` or `fair`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub robust: Option<Robust>,
+            /// Differential privacy. Without this table, the sums are exact.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub privacy: Option<PrivacyTable>,
+            /// Key holders of a threshold scheme. Limits: only with the schemes `"elgamal"` and
+            /// `"paillier"`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub threshold: Option<ThresholdTable>,
+            /// Version of the file format. Default: 2. Limits: 2.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub format: Option<u32>,
+            /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that cannot be sealed is
+            /// rejected. With `[privacy]`, such trees are private. Default: true if the job can be sealed and `[boost]` has no
+            /// `edition`. Limits: true requires `[boost]` with best splits, the scheme `pad`, 64 bits, and at least two
+            /// authorities.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub sealed: Option<bool>,
+            /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can
+            /// also set it in the schema. Default: chosen by name, otherwise the last class. Limits: one of
+            /// two classes.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub positive: Option<String>,
+            /// Whether the parties match the arrays and columns of their vectors by name. Python parties then sort them by
+            /// name. Without noise, different names or shapes are an error, and a party that submits a file counts as one flat
+            /// array. Default: false in a job file, true in the Python classes. Limits: only with `[sum]` and `[average]`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub match_names: Option<bool>,
+            /// Whether each party must prove that its vector is within the job's bound, such as `robust.clip`. A party that
+            /// sends more than twice the bound is excluded and named. Default: true with the scheme `pad` and `robust` without
+            /// groups, otherwise false. Limits: only with the scheme `pad`, and with `robust`, Gaussian noise for the unit
+            /// `party`, `[stats]`, or exact counts.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub prove_bound: Option<bool>,
+            /// Public `mean` and `deviation` of each numeric column, in the column's unit, such as `{ age = { mean = 40,
+            /// deviation = 12 } }`. Dates count as days since 1970-01-01. The training then has no round for means and
+            /// variances, in which one party could ruin the model. `quorate schema scaling` prints the values for a table.
+            /// Limits: only with `robust` without groups; all numeric columns and no others; `mean` within the column's range;
+            /// `deviation` from 2^-24 to 2^24 times half the width of that range.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub scaling: Option<BTreeMap<String, ColumnScaling>>,
+            /// Numeric columns with which the score of boosted trees must not fall (1) or rise (-1), such as `{ amount = 1, age
+            /// = -1 }`. Limits: only with `[boost]` or `[tune.boost]`, and two classes or a numeric target.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub monotone: Option<BTreeMap<String, i8>>,
+            /// Column of dates, timestamps or rising numbers. Each party validates on its newest rows instead of random ones.
+            /// The column need not be in the schema. Limits: only with `[boost]` or `[tune.boost]`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub validation_date: Option<String>,
+            /// Version of the rules of a vertical job. With 2, identifiers follow the [current
+            /// rule](data.md#matching-identifiers), and a linear model with one output ends in the label holder's stacked
+            /// model. With 3, the batches of a linear model also grow with the rows, and trees try every column first. With 4,
+            /// blanks in an identifier do not count. 5 is 4 with batches that keep their size. Default: 5 if the job sets
+            /// `batch`, otherwise 4. Limits: 1 to 5; only with `[vertical]`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub vertical_edition: Option<u8>,
+            /// The `sign`, `gaps` and `typical` of each column, such as `{ amount = { sign = "positive" } }`. The model stores them, and
+            /// [every scorer](models.md#broken-input) compares them. Default: those of the schema, or of the model that the job continues.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schema(value_type = Option<Object>)]
+            pub expected: Option<Expectations>,
+            /// A workload in packed form, instead of a workload table.
+            /// `quorate job create --from MODEL.json` writes it to continue a training, and `--audit`
+            /// writes it to audit a model. Limits: at most 4 MiB.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub next: Option<String>,
+            $(
+                /// A workload table.
+                #[serde(default, skip_serializing_if = "Option::is_none")]
+                #[schema(value_type = Option<Object>)]
+                pub $key: Option<$table>,
+            )*
+        }
+
+        impl JobSpec {
+            /// Takes all workloads out, except one in `next`.
+            pub(super) fn take_workloads(&mut self) -> impl Iterator<Item = Workload> + use<> {
+                [$(self.$key.take().map(Workload::from),)*].into_iter().flatten()
+            }
+        }
+    };
 }
+
+/// Collects the tables of all workloads. Those with boosted trees must show which keys are omitted.
+macro_rules! collect_tables {
+    ([$($done:tt)*]) => { define_spec! { $($done)* } };
+    ([$($done:tt)*] boost $table:ty, $($rest:tt)*) => { collect_tables! { [$($done)* boost: TreesDraft,] $($rest)* } };
+    ([$($done:tt)*] tune $table:ty, $($rest:tt)*) => { collect_tables! { [$($done)* tune: TuneDraft,] $($rest)* } };
+    ([$($done:tt)*] $key:ident $table:ty, $($rest:tt)*) => { collect_tables! { [$($done)* $key: $table,] $($rest)* } };
+    ($(
+        $variant:ident($spec:ty) is $kind:ident, $input:ident
+        $(in $key:ident($table:ty))? $(mod $module:ident($module_table:ty))?;
+    )*) => {
+        collect_tables! { [sum: SumSpec,] $($($key $table,)? $($module $module_table,)?)* }
+    };
+}
+
+quorate_protocols::list_workloads!(collect_tables);
+
+impl JobRequest for JobSpec {}
 
 impl JobSpec {
     /// A job that sums one vector of `dim` integers of magnitude at most `max_abs`.
@@ -163,7 +217,7 @@ impl JobSpec {
         }
         let workload = match workload {
             Workload::Evaluated(EvaluatedSpec { train, held_out_permille }) => {
-                spec.held_out = Some(f64::from(held_out_permille) / 1000.0);
+                spec.validation_fraction = Some(f64::from(held_out_permille) / 1000.0);
                 train.into()
             }
             Workload::Fair(FairSpec { train, fair }) => {
@@ -178,18 +232,18 @@ impl JobSpec {
         };
         match &workload {
             Workload::Boost(trees) if trees.held_out_permille > 0 => {
-                spec.held_out = Some(f64::from(trees.held_out_permille) / 1000.0);
+                spec.validation_fraction = Some(f64::from(trees.held_out_permille) / 1000.0);
             }
-            Workload::Payments(_) => (spec.scheme, spec.ring) = ("elgamal".to_owned(), 32),
+            Workload::Payments(_) => (spec.scheme, spec.modulus_bits) = ("elgamal".to_owned(), 32),
             // A round waits a day for a party that is away.
-            Workload::Average(_) => spec.collect_seconds = 86_400.0,
+            Workload::Average(_) => spec.round_timeout_seconds = 86_400.0,
             _ => {}
         }
         spec.with_table(workload)
     }
 
     /// Returns the job with a workload in its table, or in `next` if it has none here.
-    pub(crate) fn with_table(mut self, workload: Workload) -> Self {
+    fn with_table(mut self, workload: Workload) -> Self {
         match workload {
             Workload::Sum { dim, rounds, max_abs } => {
                 self.sum = Some(SumSpec { dim, rounds, max_abs })
@@ -201,50 +255,33 @@ impl JobSpec {
             Workload::Payments(payments) => self.payments = Some(payments),
             Workload::Average(average) => self.average = Some(average),
             Workload::Stats(stats) => self.stats = Some(stats),
-            Workload::Boost(boost) => self.boost = Some(boost),
-            Workload::Tune(tune) => self.tune = Some(tune),
+            Workload::Boost(boost) => self.boost = Some(boost.into()),
+            Workload::Tune(tune) => self.tune = Some(tune.into()),
             Workload::Evaluate(evaluate) => self.evaluate = Some(evaluate),
             Workload::Audit(audit) => self.audit = Some(audit),
+            Workload::Compare(compare) => self.compare = Some(compare),
             other => self.next = Some(pack_workload(&other)),
         }
         self
     }
 
     /// Defaults, a floor of two, and no workload.
-    pub(crate) fn bare(title: &str, parties: u32) -> Self {
+    fn bare(title: &str, parties: u32) -> Self {
         Self {
             title: title.to_owned(),
             scheme: defaults::scheme(),
-            suite: defaults::suite(),
-            ring: defaults::ring(),
+            pad_cipher: defaults::pad_cipher(),
+            modulus_bits: defaults::modulus_bits(),
             frac_bits: defaults::frac_bits(),
             clip: defaults::clip(),
             max_parties: parties,
             quorum: defaults::k_min(),
             k_min: defaults::k_min(),
-            colluders: 0,
-            collect_seconds: defaults::collect_seconds(),
-            grace_seconds: defaults::grace_seconds(),
+            round_timeout_seconds: defaults::round_timeout_seconds(),
+            straggler_grace_seconds: defaults::straggler_grace_seconds(),
             key_seconds: defaults::key_seconds(),
             max_attempts: defaults::max_attempts(),
-            held_out: None,
-            fair: None,
-            robust: None,
-            privacy: None,
-            threshold: None,
-            sum: None,
-            train: None,
-            tree: None,
-            bayes: None,
-            vertical: None,
-            payments: None,
-            average: None,
-            stats: None,
-            boost: None,
-            tune: None,
-            evaluate: None,
-            audit: None,
-            next: None,
+            ..Self::default()
         }
     }
 }

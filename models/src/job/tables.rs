@@ -16,7 +16,7 @@ use utoipa::{IntoParams, ToSchema};
 /// ```toml
 /// [privacy]
 /// data_set = "hospital-2026" # the ledgers keep account under this name
-/// epsilon = 2.0              # what this job may spend; without `format = 2`, all jobs on the data set
+/// epsilon = 2.0              # what this job may spend
 /// delta = 1e-6
 /// clip = 1.0                 # norm to which the contribution of one unit is clipped
 /// # noise_multiplier = 4.0   # without it: the least with which all rounds fit epsilon
@@ -34,8 +34,7 @@ pub struct PrivacyTable {
     /// smallest value with which all rounds fit `epsilon`. Limits: 0.001 to 10^9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub noise_multiplier: Option<f64>,
-    /// Epsilon that this job may spend. Without `format = 2`, it also limits all jobs on the data set together, for good. Limits:
-    /// 10^-6 to 10^6.
+    /// Epsilon that this job may spend. Limits: 10^-6 to 10^6.
     pub epsilon: f64,
     /// Delta that belongs to this epsilon. Default: `1e-6`. Limits: 10^-12 to 10^-3.
     #[serde(default = "delta")]

@@ -79,7 +79,7 @@ fn without_a_multiplier_the_least_that_fits_all_rounds_is_taken() {
     value["privacy"]["noise_multiplier"] = 50.0.into();
     assert_eq!(manifest(&value).unwrap().privacy.noise().unwrap().multiplier, 50.0);
     value["privacy"]["noise_multiplier"] = 1.0.into();
-    assert!(manifest(&value).unwrap_err().detail.contains("over the budget of 2"));
+    assert!(manifest(&value).unwrap_err().detail.contains("but the job allows 2"));
 }
 
 /// Whoever creates a job chooses its epsilon. Noise hides sums, labels of vertical jobs and accounts of payments jobs only up to
@@ -87,7 +87,7 @@ fn without_a_multiplier_the_least_that_fits_all_rounds_is_taken() {
 #[test]
 fn a_job_with_hardly_any_noise_counts_as_one_without() {
     let example = |text: &str| {
-        let spec: JobSpec = toml::from_str(&text.replace("format = 2", "")).unwrap();
+        let spec: JobSpec = toml::from_str(text).unwrap();
         serde_json::to_value(spec).unwrap()
     };
     let manifest = |mut value: serde_json::Value, place: &str, epsilon: f64| {
@@ -167,9 +167,9 @@ fn a_wrong_setting_is_refused_by_name() {
         (|s| s["sum"]["dims"] = 3.into(), "dims"),
         (|s| drop(s.as_object_mut().unwrap().remove("sum")), "exactly one"),
         (|s| s["scheme"] = "mife-ref".into(), "ddh-mcfe"),
-        (|s| s["ring"] = 48.into(), "48"),
-        (|s| s["suite"] = "rc4".into(), "rc4"),
-        (|s| s["grace_seconds"] = (-1).into(), "straggler_grace_seconds"),
+        (|s| s["modulus_bits"] = 48.into(), "48"),
+        (|s| s["pad_cipher"] = "rc4".into(), "rc4"),
+        (|s| s["straggler_grace_seconds"] = (-1).into(), "straggler_grace_seconds"),
         (|s| s["quorum"] = 6.into(), "max_parties"),
     ];
     for (spoil, word) in cases {
@@ -224,7 +224,7 @@ fn every_workload_has_a_table() {
         (private, 0.2, "[privacy]"),
         (averaged, 0.6, "0.01 to 0.5"),
     ] {
-        value["held_out"] = share.into();
+        value["validation_fraction"] = share.into();
         let rejection = manifest(&value).unwrap_err();
         assert!(rejection.detail.contains(cure), "{rejection}");
     }
@@ -236,10 +236,8 @@ fn every_workload_has_a_table() {
 #[test]
 fn two_parties_grow_trees_with_noise_only() {
     let mut spec: serde_json::Value = serde_json::to_value(
-        toml::from_str::<JobSpec>(
-            &include_str!("../../../docs/examples/boost-private.toml").replace("format = 2", ""),
-        )
-        .unwrap(),
+        toml::from_str::<JobSpec>(include_str!("../../../docs/examples/boost-private.toml"))
+            .unwrap(),
     )
     .unwrap();
     (spec["max_parties"], spec["quorum"], spec["colluders"]) = (2.into(), 2.into(), 0.into());
@@ -252,7 +250,7 @@ fn two_parties_grow_trees_with_noise_only() {
     let exact = manifest(&spec).unwrap();
     // All parties, and two rounds for the sketches.
     assert_eq!((exact.floor(), exact.workload.rounds()), (3, 102));
-    spec["held_out"] = 0.1.into();
+    spec["validation_fraction"] = 0.1.into();
     let Workload::Boost(boost) = manifest(&spec).unwrap().workload else { unreachable!() };
     assert_eq!(boost.held_out_permille, 100);
 }
@@ -320,7 +318,7 @@ fn a_payments_job_fails_closed() {
     let cases: [(Spoil, &str); 15] = [
         (|s| s["scheme"] = "paillier".into(), "elgamal"),
         (|s| s["scheme"] = "pad".into(), "pv4fad"),
-        (|s| s["ring"] = 64.into(), "32-bit"),
+        (|s| s["modulus_bits"] = 64.into(), "32-bit"),
         (|s| s["max_parties"] = 5.into(), "one party more"),
         (|s| s["threshold"] = serde_json::json!({"holders": 2}), "one party more"),
         (|s| s["threshold"] = serde_json::json!({"threshold": 4}), "T must be"),
@@ -374,9 +372,9 @@ fn a_job_file_names_the_class_to_find() {
             "title = \"t\"\nmax_parties = 3\nquorum = 3\n{top}\n[bayes.schema]\ntarget = \"state\"\nclasses = [\"fraud\", \
              \"ok\"]\n{beside}\n{columns}"
         );
-        JobFile::read(&text)
+        JobSpec::read(&text)
     };
-    let classes = |job: &JobFile| job.bayes.as_ref().unwrap().schema.classes.join(" ");
+    let classes = |job: &JobSpec| job.bayes.as_ref().unwrap().schema.classes.join(" ");
     let positive = "positive = \"ok\"";
     for (top, beside, wanted) in
         [("", "", "ok fraud"), (positive, "", "fraud ok"), ("", positive, "fraud ok")]
@@ -385,57 +383,11 @@ fn a_job_file_names_the_class_to_find() {
         let found = job.settle_positive().unwrap().unwrap();
         assert_eq!((classes(&job).as_str(), found.is_default), (wanted, wanted == "ok fraud"));
         // What the product writes says which class it is, so that the next reader keeps it.
-        let mut again = JobFile::read(&toml::to_string(&job.naming_positive()).unwrap()).unwrap();
+        let mut again = JobSpec::read(&toml::to_string(&job.naming_positive()).unwrap()).unwrap();
         assert!(!again.settle_positive().unwrap().unwrap().is_default);
         assert_eq!(classes(&again), wanted);
     }
     assert!(read("", "positive = 7").is_err() && read("colour = 1", positive).is_err());
     let mut wrong = read("positive = \"late\"", "").unwrap();
     assert!(wrong.settle_positive().unwrap_err().detail.contains("the target has fraud, ok"));
-}
-
-#[test]
-fn a_program_reads_newer_keys_of_a_job_file_into_a_released_type() {
-    let text = "title = \"t\"\nmax_parties = 3\nquorum = 3\npositive = \"ok\"\n[bayes.schema]\ntarget = \"state\"\nclasses = \
-                [\"fraud\", \"ok\"]\ncolumns = [{ name = \"a\", kind = { category = { levels = [\"x\"] } } }]";
-    for (text, wanted) in [
-        (text.to_owned(), "fraud ok"),
-        (text.replace("positive = \"ok\"", "positive = \"fraud\""), "ok fraud"),
-        (text.replace("positive = \"ok\"\n", ""), "fraud ok"),
-    ] {
-        let spec: JobSpec = toml::from_str(&text).unwrap();
-        assert_eq!(spec.bayes.as_ref().unwrap().schema.classes.join(" "), wanted);
-        // Both types say the same on the wire.
-        let again: JobFile = from_json(&serde_json::to_vec(&spec).unwrap()).unwrap();
-        assert_eq!(again, JobFile::from(spec));
-    }
-    let wrong =
-        toml::from_str::<JobSpec>(&text.replace("quorum = 3", "quorum = \"x\"")).unwrap_err();
-    assert!(wrong.to_string().contains("line 3"), "{wrong}");
-    let wrong = toml::from_str::<JobSpec>(&text.replace("quorum", "quorun")).unwrap_err();
-    assert!(
-        wrong.to_string().contains("line 3") && wrong.to_string().contains("quorun"),
-        "{wrong}"
-    );
-}
-
-#[test]
-fn a_program_can_complete_a_job_that_has_no_workload() {
-    let read =
-        |keys: &str| toml::from_str::<JobSpec>(&format!("title = 't'\nmax_parties = 3\n{keys}"));
-    for keys in ["", "format = 2", "next = 'of a later version'"] {
-        assert_eq!(read(keys).unwrap().max_parties, 3, "{keys}");
-    }
-    assert_eq!(read("prove_bound = true").ok(), read("").unwrap().with_proved_bound().ok());
-    // The job would silently lose these keys.
-    for keys in ["sealed = true", "format = 3", "match_names = true"] {
-        assert!(read(keys).is_err(), "{keys}");
-    }
-}
-
-#[test]
-fn every_example_has_the_current_format() {
-    for (name, text) in job_examples() {
-        assert_eq!(JobFile::read(text).unwrap().newer.format, Some(2), "{name}");
-    }
 }

@@ -1,87 +1,54 @@
-//! Implements the table `[boost]` as its author wrote it.
+//! Implements the tables `[boost]` and `[tune]` as their author wrote them.
 
-use quorate_protocols::internal::{
-    LAST_EDITION, MOST_CONDITIONS, RULES_EDITION, choose_sealed_edition,
+use std::collections::BTreeMap;
+
+use quorate_protocols::internal::{MOST_CONDITIONS, RETIRED_EDITIONS};
+use quorate_protocols::rejection::Rejection;
+use quorate_protocols::workload::{
+    BoostSpec, RealTarget, Schema, Splits, TrainSpec, TuneKey, TuneSpec, Workload,
 };
-use quorate_protocols::workload::{BoostSpec, RealTarget, Schema, Splits, Workload};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize};
 
-use super::renamed_keys::{released_key, standard_key};
+use super::defaults;
+use super::resolved::reject;
 
-/// The `edition` of a table that has none.
-pub(crate) const NO_EDITION: u8 = 1;
 /// The ratio of weights beyond which `l2` and `gamma` grow no further, because small tables would
 /// get no splits.
 const MOST_SAMPLING: f64 = 20.0;
 
-/// The keys whose default depends on the format and the kind of trees.
-pub(crate) const OPEN_KEYS: [&str; 10] = [
-    "trees",
-    "depth",
-    "learning_rate",
-    "l2",
-    "gamma",
-    "min_rows",
-    "column_share",
-    "bins",
-    "edition",
-    "max_rows",
-];
-
-/// Lists the keys for which it matters whether the author wrote them. Any `splits` rules out
-/// private trees.
-fn list_deciding_keys() -> impl Iterator<Item = &'static str> {
-    OPEN_KEYS.into_iter().chain(["splits"])
-}
-
 macro_rules! define_trees_draft {
-    ($($(#[$alias:meta])? $key:ident: $type:ty,)*) => {
+    ($($(#[$name:meta])? $key:ident: $type:ty,)*) => {
         /// The keys of a [`BoostSpec`], which are `None` if the author left them out.
-        #[derive(Clone, Debug, Deserialize)]
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
         #[serde(deny_unknown_fields, expecting = "the keys of boosted trees")]
         pub struct TreesDraft {
             pub schema: Schema,
-            $($(#[$alias])? #[serde(default, deserialize_with = "read_value")] pub $key: Option<$type>,)*
-            /// The values that a client gives to omitted keys, unless resolving chooses others.
-            #[serde(skip)]
-            preset: Option<Box<BoostSpec>>,
-            /// Whether private trees are rules if no `edition` is written. Job files keep edition 7.
-            #[serde(skip)]
-            pub prefers_rules: bool,
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub real: Option<RealTarget>,
+            $(
+                $(#[$name])?
+                #[serde(default, deserialize_with = "read_value", skip_serializing_if = "Option::is_none")]
+                pub $key: Option<$type>,
+            )*
         }
 
         impl From<BoostSpec> for TreesDraft {
             fn from(trees: BoostSpec) -> Self {
-                Self { schema: trees.schema, $($key: Some(trees.$key),)* preset: None, prefers_rules: false }
+                Self { schema: trees.schema, real: trees.real, $($key: Some(trees.$key),)* }
             }
         }
 
         impl TreesDraft {
             /// Returns the written keys, and the `defaults` for the others.
             fn fill(&self, defaults: BoostSpec) -> BoostSpec {
-                let Self { schema, $($key,)* .. } = self.clone();
-                BoostSpec { schema, $($key: $key.unwrap_or(defaults.$key),)* }
-            }
-
-            fn is_written(&self, key: &str) -> bool {
-                match key {
-                    $(stringify!($key) => self.$key.is_some(),)*
-                    _ => false,
-                }
-            }
-
-            fn omit(&mut self, key: &str) {
-                match key {
-                    $(stringify!($key) => self.$key = None,)*
-                    _ => {}
-                }
+                let Self { schema, real, $($key,)* } = self.clone();
+                BoostSpec { schema, real, $($key: $key.unwrap_or(defaults.$key),)* }
             }
         }
     };
 }
 
 define_trees_draft! {
-    real: Option<RealTarget>,
     trees: u32,
     depth: u32,
     splits: Splits,
@@ -91,9 +58,9 @@ define_trees_draft! {
     l2: f64,
     gamma: f64,
     min_rows: u32,
-    #[serde(alias = "subsample")]
+    #[serde(rename = "subsample")]
     row_share: f64,
-    #[serde(alias = "colsample")]
+    #[serde(rename = "colsample")]
     column_share: f64,
     held_out_permille: u16,
     patience: u32,
@@ -113,66 +80,80 @@ fn read_value<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
 }
 
 impl TreesDraft {
-    /// Treats the values of the keys whose default depends on the kind of trees as a client's
-    /// preset, except for the `chosen` keys and a `max_rows` that is not the default.
-    pub fn keep_only(&mut self, chosen: &[impl AsRef<str>]) {
-        let preset = self.to_spec();
-        let has_limit = preset.max_rows != self.make_format_1_defaults().max_rows;
-        *self = Self { prefers_rules: self.prefers_rules, ..preset.clone().into() };
-        for key in list_deciding_keys() {
-            let is_chosen = chosen.iter().any(|name| released_key(name.as_ref()) == key);
-            if !(is_chosen || key == "max_rows" && has_limit) {
-                self.omit(key);
-            }
+    /// Omits the keys whose default depends on the kind of trees. Any `splits` would rule out private trees.
+    pub fn omit_open_keys(&mut self) {
+        *self = Self {
+            trees: None,
+            depth: None,
+            splits: None,
+            bins: None,
+            learning_rate: None,
+            l2: None,
+            gamma: None,
+            min_rows: None,
+            column_share: None,
+            max_rows: None,
+            edition: None,
+            ..self.clone()
+        };
+    }
+
+    /// Omits the `edition`, so that the trees are sealed if they can be, and `bins` if it has the default of exact trees.
+    pub(crate) fn omit_kind(&mut self) {
+        let usual_bins = BoostSpec::default_for(self.schema.clone()).bins;
+        self.bins.take_if(|bins| *bins == usual_bins);
+        self.edition = None;
+    }
+
+    /// Omits an `edition` that only stored jobs and models have.
+    pub fn omit_retired_edition(&mut self) {
+        self.edition.take_if(|edition| RETIRED_EDITIONS.contains(edition));
+    }
+
+    /// Rejects such an `edition`.
+    pub(super) fn check_edition(&self) -> Result<(), Rejection> {
+        match self.edition.filter(|edition| RETIRED_EDITIONS.contains(edition)) {
+            Some(edition) => Err(reject(format!(
+                "trees of edition {edition} are no longer trained; remove edition"
+            ))),
+            None => Ok(()),
         }
-        self.preset = Some(Box::new(preset));
     }
 
-    /// Lists the written keys whose default depends on the kind of trees.
-    #[must_use]
-    pub fn list_chosen_keys(&self) -> Vec<&'static str> {
-        list_deciding_keys().filter(|key| self.is_written(key)).collect()
-    }
-
-    /// Sets the edition that exact trees get if the author names none.
-    pub(super) fn preset_edition(&mut self, edition: u8) {
-        self.preset = Some(Box::new(BoostSpec { edition, ..self.to_spec() }));
-    }
-
-    fn make_format_1_defaults(&self) -> BoostSpec {
-        BoostSpec { edition: NO_EDITION, ..BoostSpec::default_for(self.schema.clone()) }
-    }
-
-    /// Returns the trees without the defaults of `format = 2`.
+    /// Returns the written keys, before the kind of trees is known.
     pub(crate) fn to_spec(&self) -> BoostSpec {
-        self.fill(self.preset.as_deref().cloned().unwrap_or_else(|| self.make_format_1_defaults()))
+        self.fill(BoostSpec::default_for(self.schema.clone()))
     }
 
-    /// Returns sealed trees, with their defaults for the omitted keys. They have the `latest`
-    /// edition, unless the draft names a sealed one.
-    pub(super) fn to_sealed(&self, latest: u8) -> BoostSpec {
-        let written = self.to_spec();
-        let edition =
-            if written.is_sealed() { written.edition } else { choose_sealed_edition(latest) };
-        let defaults = BoostSpec { edition, ..written }.with_sealed_defaults();
-        BoostSpec { edition, ..self.fill_for_weights(defaults) }.into_sealed()
+    /// Returns sealed trees, with their defaults for the omitted keys.
+    pub(super) fn to_sealed(&self) -> BoostSpec {
+        self.fill_for_weights(self.to_spec().with_sealed_defaults()).into_sealed()
     }
 
-    /// Returns private trees, with their defaults for the omitted keys. The services know the editions
-    /// up to `latest`.
-    pub(super) fn to_private(&self, latest: u8) -> BoostSpec {
+    /// Returns private trees, with their defaults for the omitted keys. They are rules, unless they are too deep.
+    pub(super) fn to_private(&self) -> BoostSpec {
         let written = self.to_spec();
         let is_shallow = self.depth.is_none_or(|depth| depth as usize <= MOST_CONDITIONS);
-        let suits_rules = self.prefers_rules && latest >= RULES_EDITION && is_shallow;
-        let has_rules = if written.is_private() { written.has_rules() } else { suits_rules };
+        let has_rules = if written.is_private() { written.has_rules() } else { is_shallow };
         let defaults =
             if has_rules { written.with_rule_defaults() } else { written.with_private_defaults() };
         BoostSpec { edition: defaults.edition, ..self.fill(defaults) }
     }
 
-    /// Returns exact trees, with the defaults of `format = 2` for the omitted keys.
-    pub(super) fn to_exact(&self) -> BoostSpec {
-        self.fill_for_weights(self.to_spec().with_exact_defaults())
+    /// Returns exact trees under a scheme, with their defaults for the omitted keys.
+    pub(super) fn to_exact(&self, scheme: &str) -> BoostSpec {
+        let exact = self.fill_for_weights(self.to_spec().with_exact_defaults());
+        let edition = self.edition.unwrap_or_else(|| defaults::edition(scheme, &exact));
+        BoostSpec { edition, ..exact }
+    }
+
+    /// Returns the exact trees with which a tuning starts, if sealed ones will follow it.
+    pub(super) fn to_tuned(&self) -> BoostSpec {
+        let exact = self.to_spec().with_exact_defaults();
+        let BoostSpec { trees, depth, column_share, .. } = exact.clone().with_sealed_defaults();
+        // A tuning opens whole histograms, which the finer bins of sealed trees would lengthen.
+        let tuned = self.fill_for_weights(BoostSpec { trees, depth, column_share, ..exact });
+        BoostSpec { edition: tuned.choose_edition(), pair_bits: 0, ..tuned }
     }
 
     /// A kept row that stands for many makes chance look like a gain, and scores too high.
@@ -187,19 +168,45 @@ impl TreesDraft {
         defaults.gamma *= sampling;
         self.fill(defaults)
     }
-
-    /// Lists the keys that sealing would change, as `key = value`.
-    pub(super) fn list_sealed_defaults(&self) -> Vec<String> {
-        let [old, new] =
-            [self.to_spec(), self.to_sealed(LAST_EDITION)].map(|trees| serde_json::json!(trees));
-        let differing =
-            OPEN_KEYS.into_iter().filter(|key| *key != "edition" && old[key] != new[key]);
-        differing.map(|key| format!("{} = {}", standard_key(key), new[key])).collect()
-    }
 }
 
 impl From<TreesDraft> for Workload {
     fn from(trees: TreesDraft) -> Self {
         Self::Boost(trees.to_spec())
+    }
+}
+
+/// The keys of a [`TuneSpec`], whose trees show which keys the author left out.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "the keys of a tuning")]
+pub struct TuneDraft {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub train: Option<TrainSpec>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub boost: Option<TreesDraft>,
+    #[serde(default)]
+    pub ranges: BTreeMap<TuneKey, [f64; 2]>,
+    #[serde(default = "TuneSpec::default_settings")]
+    pub settings: u32,
+    #[serde(default = "TuneSpec::default_folds")]
+    pub folds: u32,
+    #[serde(default = "TuneSpec::default_sample")]
+    pub sample: u32,
+    #[serde(default)]
+    pub pessimistic: bool,
+}
+
+impl From<TuneSpec> for TuneDraft {
+    fn from(tune: TuneSpec) -> Self {
+        let TuneSpec { train, boost, ranges, settings, folds, sample, pessimistic } = tune;
+        Self { train, boost: boost.map(Into::into), ranges, settings, folds, sample, pessimistic }
+    }
+}
+
+impl From<TuneDraft> for Workload {
+    fn from(tune: TuneDraft) -> Self {
+        let TuneDraft { train, boost, ranges, settings, folds, sample, pessimistic } = tune;
+        let boost = boost.map(|trees| trees.to_spec());
+        Self::Tune(TuneSpec { train, boost, ranges, settings, folds, sample, pessimistic })
     }
 }

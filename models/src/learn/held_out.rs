@@ -598,7 +598,7 @@ mod tests {
     use super::super::plaintext_reference::{FrozenSet, plain_sum};
     use super::super::tests::toy;
     use super::*;
-    use crate::legacy::validation::seed_validation_by_values;
+    use crate::encoding::validation::seed_validation_by_values;
     use crate::schema_file::inference::infer::{Hints, infer_schema};
 
     fn spec(model: ModelSpec, classes: u32, rows: u32) -> (EvaluatedSpec, Dataset) {

@@ -18,7 +18,7 @@ use super::learner::{Learner, NewLearner, RoundInput};
 use super::metrics::judge;
 use super::model_file::ModelFile;
 use super::plaintext_reference::alone;
-use crate::job::{JobFile, JobSpec};
+use crate::job::JobSpec;
 use crate::progress::report_step;
 use crate::rows::data::Dataset;
 
@@ -54,8 +54,10 @@ impl Learner for TuneLearner {
         let parties = file.history.last().map_or(0, |last| last.members.len());
         let parties = u32::try_from(parties).unwrap_or(u32::MAX);
         let next = JobSpec::of_workload(&file.title, parties, best);
-        let next = JobFile::from(JobSpec { quorum: parties, ..next }).naming_positive();
-        let next = next.preferring_sealed();
+        let mut next = JobSpec { quorum: parties, ..next }.naming_positive();
+        if let Some(trees) = &mut next.boost {
+            trees.omit_kind();
+        }
         Ok(json!({ "tuning": found, "next_job": next }))
     }
 

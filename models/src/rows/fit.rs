@@ -174,7 +174,7 @@ fn group_by_customer(rows: &mut RowBlocks, table: &Table) -> Result<Vec<String>,
 pub fn check_sharded(workload: &Workload) -> Result<(), LearnError> {
     let why = match workload.whole() {
         Workload::Boost(spec) if numbers_equal_rows(spec) => {
-            "this job chooses its validation rows by the rules of an earlier version; create it with format = 2"
+            "this job chooses its validation rows by the rules of an earlier version; create it again"
         }
         Workload::Boost(_) | Workload::Stats(_) | Workload::Evaluate(_) => return Ok(()),
         _ => {

@@ -18,8 +18,8 @@ use quorate_protocols::workload::{
 
 use super::blocks::BlockView;
 use super::data::{Dataset, NOT_COUNTED};
+use crate::encoding::validation::ValidationRule;
 use crate::error::LearnError;
-use crate::legacy::validation::ValidationRule;
 use crate::table::{Table, TimePart, meaning, name_key};
 
 /// Fractional bits of a weight.

@@ -87,7 +87,7 @@ pub(crate) use cell_type::{
 };
 pub use cell_type::{is_missing, number};
 pub use column::{Cell, exact_number};
-pub use copy::{ComparisonStep, CopyComparison, Difference, TableCopyDecoder};
+pub use copy::TableCopyDecoder;
 pub use dates::{DateOrder, Stamp, stamp, time_in_zone};
 pub use fixed::Reading;
 pub use formats::Formats;

@@ -133,6 +133,11 @@ impl OwnTable {
 }
 
 impl Table {
+    /// Returns the options with which the table was read.
+    pub const fn options(&self) -> &super::ReadOptions {
+        &self.options
+    }
+
     /// Returns how this table was read, as far as that concerns a job's `columns`.
     pub(crate) fn describe_reading<'a>(
         &self,

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::words::find_truth;
 use super::{meaning, name_key};
-use crate::legacy::validation::ValidationRule;
+use crate::encoding::validation::ValidationRule;
 pub(crate) use draft::SketchRequest;
 
 /// Rows that a large change adds or removes.

@@ -16,7 +16,7 @@ use super::clock_durations::read_duration;
 use super::column::CellStore;
 use super::{
     Cell, Dates, OwnColumns, SECONDS_SUFFIX, Stamp, Table, TableColumn, are_mostly_dates, dates,
-    is_missing, name_key,
+    is_missing,
 };
 use crate::error::LearnError;
 
@@ -264,21 +264,6 @@ impl Table {
         sources.into_iter().filter_map(warn).collect()
     }
 
-    /// Returns the values that a job reads from this table for `name`, if that is any spelling of a derived column.
-    pub(super) fn read_time_part(&self, name: &str) -> Option<TableColumn> {
-        let key = name_key(name);
-        TimePart::split(&key)?;
-        match self.locate(name).or_else(|_| self.locate(&key)).ok()? {
-            (position, None) => self.columns.get(position).cloned(),
-            (source, Some(TimePart::Hour | TimePart::Weekday))
-                if self.date_evidence(source).dates == 0 && !self.has_only_times(source) =>
-            {
-                None
-            }
-            (source, Some(part)) => self.derive_column(source, part),
-        }
-    }
-
     /// Returns the value of a job's column in a row, which is empty if it is missing. The column can be derived.
     pub(crate) fn describe_value(&self, name: &str, row: usize) -> Option<String> {
         let (position, part) = self.locate(name).ok()?;
@@ -498,31 +483,6 @@ mod tests {
         assert_eq!(join(other.clone()).schema.columns[..2], schema().columns[..]);
         other.ignore.insert("at".into(), true);
         assert_eq!(names(&join(other).schema.columns), ["amount"]);
-    }
-
-    #[test]
-    fn a_change_between_a_derived_and_a_real_column_counts() {
-        let plain = parse("id,at\na,2026-03-01 10:00\nb,2026-03-01 11:00\n");
-        let real = |name: &str| {
-            parse(&format!("id,at,{name}\na,2026-03-01 10:00,10\nb,2026-03-01 11:00,14\n"))
-        };
-        let for_job = |mut table: Table| {
-            table.add_derived_columns(&schema().columns);
-            table
-        };
-        let count_changed = |mut copy: Table, later: Table| {
-            let later = for_job(later);
-            copy.complete(&later);
-            copy.difference(&later).rows
-        };
-        // Copies of earlier jobs can lack the derived columns.
-        for copy in [plain.clone(), for_job(plain.clone())] {
-            assert_eq!(count_changed(copy.clone(), plain.clone()), 0);
-            for name in ["at.hour", "At.Hour"] {
-                assert_eq!(count_changed(copy.clone(), real(name)), 1, "{name}");
-                assert_eq!(count_changed(real(name), plain.clone()), 1, "{name}");
-            }
-        }
     }
 
     #[test]

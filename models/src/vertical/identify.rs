@@ -185,7 +185,7 @@ impl IdentifierRule {
             .collect())
     }
 
-    /// The normalised fields of each row for [linkage](quorate_crypto::psi::bloom), empty where there is
+    /// The normalised fields of each row, empty where there is
     /// nothing.
     ///
     /// # Errors

@@ -45,6 +45,8 @@ pub enum JobEvent {
     Wake,
     /// The operator ends the job.
     Cancel,
+    /// The job is unsafe to continue.
+    Fail(Rejection),
 }
 
 /// A protocol's machine at the aggregator. The frame registers its jobs, hands it their events, and does
@@ -58,7 +60,7 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     /// A new job; asks every authority to approve it.
     ///
     /// # Errors
-    /// [`Code::BadManifest`](crate::refusal::Code::BadManifest).
+    /// [`Code::BadManifest`](crate::rejection::Code::BadManifest).
     fn register(
         cx: &Context<'_>,
         manifest: Manifest,
@@ -95,7 +97,7 @@ pub trait AggregatorMachine: Stored + Clone + Send + Sync + 'static {
     /// Most bytes of a submission that would be taken now.
     ///
     /// # Errors
-    /// [`Code::Late`](crate::refusal::Code::Late) when none would.
+    /// [`Code::Late`](crate::rejection::Code::Late) when none would.
     fn most_bytes(&self) -> Result<u64, Rejection>;
 
     /// Whether a submission with this header would be taken now: asked before its bytes are stored.

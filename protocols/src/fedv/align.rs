@@ -2,7 +2,7 @@
 //! shows, so nothing has to be stored but the nonce of its submission.
 //!
 //! The cryptography and what each role learns: [`quorate_crypto::psi`]. Here the parties mix the group
-//! key as they later mix the order of every epoch, and submit their tags as they later submit batches.
+//! key as they later mix the order of every epoch, and upload the steps of the transfer as they later submit batches.
 
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_crypto::psi::GroupKey;
@@ -10,6 +10,7 @@ use quorate_crypto::sum::{Label, Nonce};
 use serde::{Deserialize, Serialize};
 
 use super::messages::{Commit, EpochOpen, SeedShare, VerticalMessage, VerticalPartyView};
+use super::transfer::{TransferPlan, TransferStep};
 use super::work::Participant;
 use super::{check_certificates, check_epoch, spec};
 use crate::job::RosterEntry;
@@ -30,7 +31,7 @@ pub enum Next {
     Wait,
     /// Send these to the aggregator.
     Send(Vec<Message>),
-    /// Have the identifiers evaluated, and submit their tags under this label.
+    /// Run the [transfer](super::transfer), which gives the party its tags.
     Tags(Tags),
     /// Fetch the common tags and find the own rows by them.
     Align(Tags, BlobRef),
@@ -147,4 +148,25 @@ pub(super) fn check_commits(open: &EpochOpen, commits: &[Signed<Commit>]) -> Res
         }
     }
     Ok(())
+}
+
+/// Returns the headers with which a party advances an alignment whose uploads nobody reads, for simulations and benches. The label
+/// holder announces the `common` list.
+///
+/// # Errors
+/// As [`TransferPlan::of_view`].
+pub fn announce_due_uploads(
+    (own, entry): (&Participant<'_>, &RosterEntry),
+    (view, uploads): (&VerticalPartyView, &[Signed<SubmitHeader>]),
+    common: BlobRef,
+) -> Result<Vec<Message>, Rejection> {
+    let plan = TransferPlan::of_view(own.manifest, view)?;
+    let announce = |step| {
+        let upload = match step {
+            TransferStep::Common => common,
+            _ => BlobRef { len: plan.count_bytes(step), root: Hash([0; 32]) },
+        };
+        Message::Submit(tags_header(own, entry, plan.locate(step).0, Nonce([0; 16]), upload))
+    };
+    Ok(plan.list_due(own.me, uploads).into_iter().map(announce).collect())
 }

@@ -5,15 +5,12 @@ mod trees;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::fe::product::{ProductContext, StoredFeatures};
-use quorate_crypto::keys::Identity;
-use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::oprf::{ELEMENT_BYTES, MAX_BATCH};
+use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{KeyedNonce, Label, SchemeError};
 use serde::{Deserialize, Serialize};
 
 use super::messages::{
-    BatchFields, BatchFreeze, BatchPurpose, Evaluate, ProductAsk, ProductKey, ScoreKey,
-    VerticalMessage,
+    BatchFields, BatchFreeze, BatchPurpose, ProductAsk, ProductKey, ScoreKey, VerticalMessage,
 };
 use super::{
     ScoreExposure, authority_pair, check_batch, check_epoch, check_members, check_stored,
@@ -21,7 +18,7 @@ use super::{
 };
 use crate::checks::{Check, holds};
 use crate::continuity::check_own_keys;
-use crate::job::{AcceptanceMinimums, Approval, Manifest, evaluation_key};
+use crate::job::{AcceptanceMinimums, Approval, Manifest};
 use crate::machine::{AuditEvent, Bug, Context, Output, Peer, settled};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::authority::Directory;
@@ -30,10 +27,6 @@ use crate::stored::Stored;
 use crate::wire::message::Message;
 use crate::wire::submission::SubmitHeader;
 use crate::wire::{Name, Signed, Verified};
-
-/// Alignments for which a party's identifiers are evaluated: one, and one that began again after a
-/// party was lost.
-const ALIGNMENTS: u32 = 2;
 
 /// The last batch for which a score key left.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,34 +41,14 @@ struct Issued {
     ask: Option<Verified<ProductAsk>>,
 }
 
-/// Work outside the machine: evaluate a batch of identifiers with
-/// [`evaluation_key`] and answer with
-/// [`VerticalMessage::Evaluated`]. The same batch gets the same bytes.
+/// This machine has no work outside itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EvaluateBatch {
-    /// Number of the batch.
-    pub batch: u32,
-    /// Blinded identifiers.
-    pub blinded: Vec<u8>,
-}
-
-impl EvaluateBatch {
-    /// Does it.
-    ///
-    /// # Errors
-    /// [`Code::Malformed`] when the bytes are no blinded identifiers.
-    pub fn answer(&self, identity: &Identity, job: &Hash) -> Result<Message, Rejection> {
-        let answer = evaluation_key(identity, job)?
-            .evaluate(&self.blinded)
-            .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
-        Ok(Message::Vertical(VerticalMessage::Evaluated { batch: self.batch, answer }))
-    }
-}
+pub enum NoWork {}
 
 /// An output of this machine.
-pub type VerticalAuthorityOutput = Output<Message, EvaluateBatch>;
+pub type VerticalAuthorityOutput = Output<Message, NoWork>;
 
-/// What a party had evaluated: by batch, the hash of its content, and identifiers in all.
+/// What earlier releases counted of a party. It is stored, and no longer used.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Evaluations {
     batches: BTreeMap<u32, Hash>,
@@ -171,7 +144,6 @@ impl VerticalAuthorityJob {
             Message::Register(manifest) if *manifest == self.manifest => {
                 Ok(vec![reply(Message::Approval(self.approval.signed().clone()))])
             }
-            Message::Vertical(VerticalMessage::Evaluate(ask)) => next.evaluate(directory, &ask),
             Message::Vertical(VerticalMessage::Leaves(request)) => {
                 next.tree_key(cx, directory, &request.freeze, Some(&request))
             }
@@ -190,61 +162,6 @@ impl VerticalAuthorityJob {
             )),
         };
         Ok(settled(self, next, outcome))
-    }
-
-    /// Evaluates identifiers of an enrolled party of the job, as many as the job has rows for and no
-    /// more: each value of the function lets its owner test one guess.
-    fn evaluate(
-        &mut self,
-        directory: &dyn Directory,
-        ask: &Signed<Evaluate>,
-    ) -> Result<Vec<VerticalAuthorityOutput>, Rejection> {
-        let claimed = ask.peek()?;
-        let spec = spec(&self.manifest)?;
-        let entry = directory
-            .enrolled(&claimed.party)
-            .filter(|entry| spec.block(&entry.party).is_some())
-            .ok_or_else(|| Rejection::new(Code::UnknownParty, "not a party of this job"))?;
-        let ask = ask.verify(&entry.verify)?;
-        if ask.authority != self.me || ask.manifest != self.approval.manifest {
-            return Err(Rejection::new(Code::WrongLabel, "a request to another authority or job"));
-        }
-        let count = ask.blinded.len() / ELEMENT_BYTES;
-        if count == 0 || count > MAX_BATCH || !ask.blinded.len().is_multiple_of(ELEMENT_BYTES) {
-            return Err(Rejection::new(
-                Code::WrongLength,
-                format!("a batch has 1 to {MAX_BATCH} identifiers of {ELEMENT_BYTES} bytes"),
-            ));
-        }
-        let content = hash_parts("quorate/evaluated-batch/1", &[&ask.blinded]);
-        let tries = self.manifest.deadlines.max_attempts;
-        let known = self.evaluations.entry(ask.party.clone()).or_default();
-        match known.batches.get(&ask.batch) {
-            Some(before) if *before == content => {}
-            Some(_) => {
-                return Err(Rejection::new(
-                    Code::LabelUsed,
-                    "this batch had other identifiers before",
-                ));
-            }
-            None => {
-                let all = known.identifiers.saturating_add(count as u64);
-                let whole = spec.max_rows.div_ceil(MAX_BATCH as u64).saturating_add(1);
-                let batches = known.batches.len() as u64;
-                if all > spec.max_rows.saturating_mul(u64::from(ALIGNMENTS))
-                    || batches >= whole.saturating_mul(u64::from(tries))
-                {
-                    return Err(Rejection::new(
-                        Code::BudgetSpent,
-                        format!("this party had {} identifiers evaluated", known.identifiers),
-                    ));
-                }
-                known.identifiers = all;
-                known.batches.insert(ask.batch, content);
-            }
-        }
-        let (batch, blinded) = (ask.batch, ask.blinded.clone());
-        Ok(vec![Output::Work(EvaluateBatch { batch, blinded })])
     }
 
     /// Checks a frozen batch: V1 and V3 to V5.

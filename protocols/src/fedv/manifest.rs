@@ -11,7 +11,7 @@ use crate::wire::Name;
 use crate::workload::{LabelPrivacy, VerticalSpec, Workload};
 
 impl Manifest {
-    /// The `version` of a vertical job of the second edition. Earlier programs reject it.
+    /// The `version` of a vertical job of the second edition.
     #[doc(hidden)]
     pub const SECOND_VERTICAL_EDITION: u16 = 3;
 
@@ -23,6 +23,10 @@ impl Manifest {
     #[doc(hidden)]
     pub const FOURTH_VERTICAL_EDITION: u16 = 5;
 
+    /// The `version` of a vertical job of the fifth edition, which is the fourth with batches that keep their size.
+    #[doc(hidden)]
+    pub const FIFTH_VERTICAL_EDITION: u16 = 6;
+
     /// Returns the `vertical_edition` of the job, which is 1 for other jobs too.
     #[doc(hidden)]
     #[must_use]
@@ -31,6 +35,7 @@ impl Manifest {
             Self::SECOND_VERTICAL_EDITION if self.is_vertical() => 2,
             Self::THIRD_VERTICAL_EDITION if self.is_vertical() => 3,
             Self::FOURTH_VERTICAL_EDITION if self.is_vertical() => 4,
+            Self::FIFTH_VERTICAL_EDITION if self.is_vertical() => 5,
             _ => 1,
         }
     }
@@ -40,7 +45,7 @@ impl Manifest {
     #[must_use]
     pub fn count_batch_rows(&self, labelled: u32) -> u32 {
         match super::spec(self) {
-            Ok(spec) if self.vertical_edition() >= 3 => spec.grow_batch(labelled),
+            Ok(spec) if matches!(self.vertical_edition(), 3 | 4) => spec.grow_batch(labelled),
             Ok(spec) => spec.batch,
             Err(_) => 0,
         }

@@ -1,7 +1,7 @@
 //! The messages of a vertical job, in the order they travel.
 //!
-//! To align rows: `EpochOpen` -> `Commit` (all) -> `SeedShare` (each to each) -> `Evaluate` (to every
-//! authority) -> a `SubmitHeader` over tags -> `Ready`. To train: `EpochOpen` -> `Commit` -> `SeedShare` -> `BatchOpen` -> `SubmitHeader`
+//! To align rows: `EpochOpen` -> `Commit` (all) -> `SeedShare` (each to each) -> the `SubmitHeader`s
+//! of the [transfer](super::transfer) -> `Ready`. To train: `EpochOpen` -> `Commit` -> `SeedShare` -> `BatchOpen` -> `SubmitHeader`
 //! (all passive parties) -> `BatchFreeze` -> `ScoreKey` (all authorities, to the label holder) -> `ProductAsk` ->
 //! `ProductKey` -> `Gradient` (to each passive party) -> the next `BatchOpen`. A batch that is only scored ends with `Scored`
 //! after the score keys.
@@ -120,23 +120,6 @@ impl Drop for EpochSecret {
 pub fn trained_hash(salt: &[u8; 32], trained: &[u8]) -> Hash {
     hash_parts("quorate/vertical-trained/1", &[salt, trained])
 }
-
-/// A party asks an authority to evaluate blinded identifiers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Evaluate {
-    /// The authority.
-    pub authority: Name,
-    /// The job.
-    pub manifest: Hash,
-    /// The party.
-    pub party: Name,
-    /// Number of the batch, from 0: it is answered for one content only.
-    pub batch: u32,
-    /// Blinded identifiers, 32 bytes each.
-    #[serde(with = "serde_bytes")]
-    pub blinded: Vec<u8>,
-}
-postcard_body!(Evaluate, "quorate/evaluate/1");
 
 /// What a batch is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -328,15 +311,10 @@ pub enum VerticalMessage {
     Commit(Signed<Commit>),
     /// Party to aggregator.
     SeedShare(Signed<SeedShare>),
-    /// Party to authority.
-    Evaluate(Signed<Evaluate>),
-    /// Authority to party: evaluated identifiers and their proof.
-    Evaluated {
-        /// Number of the batch.
-        batch: u32,
-        /// The scheme's bytes.
-        answer: Vec<u8>,
-    },
+    /// Keeps the positions of the later variants, as does the next one.
+    Unused3,
+    /// No role accepts it.
+    Unused4,
     /// Aggregator to authority.
     ScoreAsk(Box<Signed<BatchFreeze>>),
     /// Authority to aggregator.

@@ -13,7 +13,7 @@
 //!
 //! | the paper's step | our [`messages`], in order | our function, of `Participant` in `work.rs` unless stated |
 //! |---|---|---|
-//! | entity resolution | `Evaluate`, `Ready` | `next` in `align.rs`; `transfer.rs` |
+//! | entity resolution | `SubmitHeader`, `Ready` | `next` in `align.rs`; `transfer.rs` |
 //! | the parties pick the batches | `EpochOpen`, `Commit`, `SeedShare` | `order` |
 //! | a party encrypts scores and features | `BatchOpen`, `SubmitHeader` | `encrypt` |
 //! | the key for the feature dimension | `BatchFreeze`, `ScoreKey` | `score_key` in `authority.rs`, then the label holder's `open` and `residuals` |

@@ -30,7 +30,7 @@ const MOST_ATTEMPTS: usize = 2;
 /// One upload of an attempt.
 #[derive(Clone, Copy, Debug)]
 pub enum TransferStep<'a> {
-    /// A party says that it knows this method.
+    /// A party takes part in the attempt. Its offer vanishes when the attempt ends.
     Offer(&'a Name),
     Choices(&'a Name),
     /// The first partner's key of the tags, covered for each partner.
@@ -127,21 +127,42 @@ impl TransferPlan {
         }
     }
 
+    /// Returns the length of a step's upload, or for the common tags the greatest.
+    #[must_use]
+    pub fn count_bytes(&self, step: TransferStep<'_>) -> u64 {
+        match step {
+            TransferStep::Offer(_) => OFFER.len() as u64,
+            TransferStep::Choices(_) => CHOICES_BYTES as u64,
+            TransferStep::TagKey => 32 * self.partners.len() as u64,
+            TransferStep::Query(_) => count_query_bytes(self.count_identifiers(&self.holder.party)),
+            TransferStep::Reply(partner) => count_reply_bytes(self.count_identifiers(partner)),
+            TransferStep::Common => {
+                let shortest = self.declared.iter().map(|(_, count)| *count).min();
+                u64::from(shortest.unwrap_or(0)) * TAG_BYTES as u64
+            }
+        }
+    }
+
+    /// Returns the uploads that a party owes now, because all earlier stages are among the `uploads`.
+    #[must_use]
+    pub fn list_due(
+        &self,
+        party: &Name,
+        uploads: &[Signed<SubmitHeader>],
+    ) -> Vec<TransferStep<'_>> {
+        let is_missing =
+            |step: &TransferStep<'_>| !matches!(self.find(*step, uploads), Ok(Some(_)));
+        let stage = self.list_stages().into_iter().find(|steps| steps.iter().any(is_missing));
+        let missing = stage.into_iter().flatten().filter(is_missing);
+        missing.filter(|step| self.locate(*step).1 == party).collect()
+    }
+
     fn has_length(&self, step: TransferStep<'_>, len: u64) -> bool {
         match step {
-            TransferStep::Offer(_) => len == OFFER.len() as u64,
-            TransferStep::Choices(_) => len == CHOICES_BYTES as u64,
-            TransferStep::TagKey => len == 32 * self.partners.len() as u64,
-            TransferStep::Query(_) => {
-                len == count_query_bytes(self.count_identifiers(&self.holder.party))
-            }
-            TransferStep::Reply(partner) => {
-                len == count_reply_bytes(self.count_identifiers(partner))
-            }
             TransferStep::Common => {
-                let fits = |(_, count): &(Name, u32)| len <= u64::from(*count) * TAG_BYTES as u64;
-                len.is_multiple_of(TAG_BYTES as u64) && self.declared.iter().all(fits)
+                len.is_multiple_of(TAG_BYTES as u64) && len <= self.count_bytes(step)
             }
+            _ => len == self.count_bytes(step),
         }
     }
 
@@ -201,7 +222,7 @@ impl TransferPlan {
         uploads.iter().find(is_step).map(|header| self.check(step, header)).transpose()
     }
 
-    /// Returns whether every party has offered this method.
+    /// Returns whether every party has made its offer.
     ///
     /// # Errors
     /// As [`Self::find`].
@@ -353,15 +374,6 @@ impl AnswerRecord {
                 Ok(())
             }
         }
-    }
-
-    /// Admits the alignment through the authorities, which would let the other side test further lists.
-    ///
-    /// # Errors
-    /// [`Code::LabelUsed`] once the party has answered.
-    pub fn admit_earlier_method(&self) -> Result<(), Rejection> {
-        let why = "this job has begun to align by oblivious transfer, and now asks for the earlier method; create a new job";
-        self.answers.is_empty().then_some(()).ok_or_else(|| Rejection::new(Code::LabelUsed, why))
     }
 
     /// Admits one list of common tags for an attempt. Whether the partner holds all tags of a list is one bit about its rows.
@@ -529,14 +541,12 @@ mod tests {
     fn a_partner_answers_one_query_in_each_of_two_attempts_and_none_after_a_failed_check() {
         let mut record = AnswerRecord::default();
         let used = Some(Code::LabelUsed);
-        record.admit_earlier_method().unwrap();
         for (epoch, queries, refusal) in
             [(1, 1, None), (1, 1, None), (1, 2, used), (2, 2, None), (3, 3, used), (1, 1, None)]
         {
             let found = record.admit_uploads(answer(epoch, queries)).err();
             assert_eq!(found.map(|why| why.code), refusal, "{epoch}, {queries}");
         }
-        assert_eq!(record.admit_earlier_method().err().map(|why| why.code), used);
         record.has_failed = true;
         assert_eq!(record.admit_uploads(answer(1, 1)).unwrap_err().code, Code::CheckFailed);
     }

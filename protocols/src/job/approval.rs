@@ -1,8 +1,6 @@
 //! The authorities' agreement to a job.
 
-use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
-use quorate_crypto::oprf::{EvaluationKey, OprfPublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::acceptance_policy::AcceptanceMinimums;
@@ -19,8 +17,8 @@ pub struct Approval {
     pub authority: Name,
     /// Hash of the manifest.
     pub manifest: Hash,
-    /// Its key for evaluating identifiers, in jobs that align rows.
-    pub evaluation: Option<OprfPublicKey>,
+    /// The key with which earlier releases evaluated identifiers. Their signed approvals hold it.
+    pub evaluation: Option<[u8; 32]>,
 }
 postcard_body!(Approval, "quorate/approval/2");
 
@@ -48,23 +46,9 @@ impl Approval {
         if !mine {
             return Err(Rejection::new(Code::UnknownJob, "the manifest names other keys for me"));
         }
-        let evaluation = match manifest.workload.aligns_rows() {
-            true => Some(evaluation_key(cx.identity, &manifest.hash())?.public()),
-            false => None,
-        };
-        let approval = Self { authority: me.clone(), manifest: manifest.hash(), evaluation };
+        let approval = Self { authority: me.clone(), manifest: manifest.hash(), evaluation: None };
         Ok(Signed::sign(approval, cx.identity))
     }
-}
-
-/// An authority's key for evaluating the identifiers of one job: the same after a restart.
-///
-/// # Errors
-/// [`Code::Unavailable`] with negligible probability.
-pub fn evaluation_key(identity: &Identity, job: &Hash) -> Result<EvaluationKey, Rejection> {
-    let seed = identity.derive_seed("quorate/evaluation-key/1", &job.0);
-    EvaluationKey::derive(&seed, &job.0)
-        .map_err(|e| Rejection::new(Code::Unavailable, e.to_string()))
 }
 
 /// A manifest with every authority's approval: what a party joins.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::MAX_TITLE_BYTES;
 use super::manifest::{MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, Manifest};
+use crate::internal::TreeKind;
 use crate::policy::{MAX_NOISED_ROUNDS, Unit, noise};
 use crate::registry::{CHECKS, family, label_noise_account};
 use crate::rejection::{Code, Rejection};
@@ -170,6 +171,7 @@ impl Manifest {
     /// [`Code::BadManifest`] with the reason and the remedy.
     pub fn check_new(&self) -> Result<(), Rejection> {
         self.check()?;
+        self.check_runnable()?;
         if self.privacy.noise().is_some() {
             return Ok(());
         }
@@ -177,6 +179,17 @@ impl Manifest {
             Some(why) => Err(Rejection::new(Code::BadManifest, why)),
             None => Ok(()),
         }
+    }
+
+    /// Rejects a training of trees that give rows away. Its stored rounds stay readable.
+    ///
+    /// # Errors
+    /// [`Code::BadManifest`] with the reason and the remedy.
+    pub fn check_runnable(&self) -> Result<(), Rejection> {
+        let Some(risk) = self.workload.tree_kind().and_then(TreeKind::describe_replaced) else {
+            return Ok(());
+        };
+        Err(Rejection::new(Code::BadManifest, format!("{risk}; train a new model")))
     }
 
     fn check_privacy(&self) -> Result<(), Rejection> {

@@ -12,7 +12,7 @@ mod sums;
 mod trimming;
 
 pub use acceptance_policy::{AcceptanceMinimums, AcceptancePolicy};
-pub use approval::{Approval, JobPackage, evaluation_key};
+pub use approval::{Approval, JobPackage};
 pub use manifest::{
     AuthorityKey, Deadlines, MANIFEST_VERSION, MAX_AUTHORITIES, MAX_PARTIES, MAX_TITLE_BYTES,
     Manifest, Privacy, ThresholdSpec,

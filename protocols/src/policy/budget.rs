@@ -19,7 +19,7 @@ use crate::wire::Name;
 /// The delta at which an owner's own limit is judged, whatever larger one a job names.
 pub const OWNER_DELTA: f64 = 1e-6;
 
-const BY_JOB: &str = "because a job without `format = 2` has set its epsilon as the total";
+const BY_JOB: &str = "because an earlier job has set its epsilon as the total";
 const BY_OWNER: &str = "unless the owner raises the limit (`quorate party budget --limit`, or an authority's --max-epsilon)";
 
 /// The cost of one round of one job, as a machine asks for it. The same charge again costs nothing:

@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::encoding::table_version::{is_small_change, number_version};
 use crate::ids::Name;
 use crate::job::Manifest;
-#[doc(hidden)]
-pub use crate::legacy::table_version::{is_small_change, number_version};
 use crate::postcard_body;
 use crate::rejection::{Code, Rejection};
 use crate::round::messages::Freeze;

@@ -4,8 +4,8 @@ use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 
 use super::QueryLimits;
+use crate::encoding::kept_forest::{ForestId, PaymentsKind};
 use crate::job::Manifest;
-use crate::legacy::kept_forest::{ForestId, PaymentsKind};
 use crate::rejection::{Code, Rejection};
 use crate::wire::Name;
 use crate::workload::Workload;

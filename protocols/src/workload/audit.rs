@@ -28,8 +28,7 @@ packed models, so you do not write it by hand. `[privacy]` is rejected. To creat
 quorate job create --audit model.json --parties 3
 ```
 
-With `format = 2`, the table `[audit]` is the same audit. Without it, each party derives nine thresholds from its own
-table, so **the result can reveal figures of a single party**.
+The table `[audit]` is the same audit.
 ",
 };
 

@@ -27,7 +27,6 @@ is 1, regardless of the number of bins. A noisy count can be negative. Without `
 };
 
 const NUMERIC_EXAMPLE: &str = r#"# The customers of five banks by age, with noise.
-format = 2
 title = "customers by age"
 max_parties = 5
 quorum = 4
@@ -42,7 +41,6 @@ epsilon = 1.0
 "#;
 
 const CATEGORY_EXAMPLE: &str = r#"# The exact number of payments of three banks by country.
-format = 2
 title = "payments by country"
 max_parties = 3
 quorum = 3

@@ -62,13 +62,13 @@ pub struct TuneSpec {
     #[serde(default)]
     pub ranges: BTreeMap<TuneKey, [f64; 2]>,
     /// Number of settings to try. Default: `32`. Limits: 4 to 1,024.
-    #[serde(default = "settings")]
+    #[serde(default = "TuneSpec::default_settings")]
     pub settings: u32,
     /// Number of folds in each party's cross-validation. Default: `3`. Limits: 2 to 20.
-    #[serde(default = "folds")]
+    #[serde(default = "TuneSpec::default_folds")]
     pub folds: u32,
     /// Maximum number of rows that a party uses. Default: `10000`. Limits: at least 100.
-    #[serde(default = "sample")]
+    #[serde(default = "TuneSpec::default_sample")]
     pub sample: u32,
     /// Whether to choose the setting with the best result for the party that it suits least. Default: `false`.
     #[serde(default)]
@@ -106,19 +106,25 @@ impl TuneKey {
     }
 }
 
-const fn settings() -> u32 {
-    32
-}
-
-const fn folds() -> u32 {
-    3
-}
-
-const fn sample() -> u32 {
-    10_000
-}
-
 impl TuneSpec {
+    /// Returns the default of `settings`.
+    #[must_use]
+    pub const fn default_settings() -> u32 {
+        32
+    }
+
+    /// Returns the default of `folds`.
+    #[must_use]
+    pub const fn default_folds() -> u32 {
+        3
+    }
+
+    /// Returns the default of `sample`.
+    #[must_use]
+    pub const fn default_sample() -> u32 {
+        10_000
+    }
+
     /// Looks for the best settings of this training.
     #[must_use]
     pub fn of(workload: &Workload) -> Option<Self> {
@@ -131,9 +137,9 @@ impl TuneSpec {
             train,
             boost,
             ranges: BTreeMap::new(),
-            settings: settings(),
-            folds: folds(),
-            sample: sample(),
+            settings: Self::default_settings(),
+            folds: Self::default_folds(),
+            sample: Self::default_sample(),
             pessimistic: false,
         })
     }

@@ -270,8 +270,8 @@ pub struct VerticalSpec {
     /// Number of passes over the rows. Linear models require it. Limits: 1 to 10,000.
     #[serde(default)]
     pub epochs: u32,
-    /// Number of rows in a batch. Linear models require it. With `vertical_edition = 3` and many rows, up to 8 batches become
-    /// one, whose step is as much longer. Limits: at least 4 per feature of the widest party without
+    /// Number of rows in a batch. Linear models require it. With `vertical_edition` 3 or 4 and many rows, up to 8 batches
+    /// become one, whose step is as much longer. Limits: at least 4 per feature of the widest party without
     /// labels; at most 16,384.
     #[serde(default)]
     pub batch: u32,

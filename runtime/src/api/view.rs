@@ -31,7 +31,7 @@ pub struct ViewQuery {
     pub wait_ms: u64,
 }
 
-/// More of the same query, which older aggregators pass over.
+/// More of the same query.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct WithSum {

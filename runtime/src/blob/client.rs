@@ -1,7 +1,7 @@
 //! Moving bulk objects over HTTP.
 //!
 //! An upload is one request, `PUT BASE` with a [streamed message](super::BlobStream), whose answer is the receiver's receipt.
-//! If that request breaks, or if a proxy or an earlier version rejects its length, the upload continues in chunks: `POST BASE`
+//! If that request breaks, or if a proxy rejects its length, the upload continues in chunks: `POST BASE`
 //! with an [`UploadStart`], answered by [`MissingChunks`]; `PUT BASE/chunks/I` for each missing chunk, raw; `GET BASE/missing`
 //! to see that none is left; `POST BASE/complete` for the receipt.
 //!
@@ -129,7 +129,7 @@ pub async fn upload(
     let info = blob.info();
     if info.len > 0 && client.takes_whole(base_url, info.len) {
         match upload_whole(client, base_url, header, reader, how).await {
-            // A proxy limits bodies, or a receiver of an earlier version takes less at once.
+            // A proxy limits bodies.
             Err(BlobError::Refused { status: 405 | 411 | 413, .. }) => {
                 client.note_too_long(base_url, info.len);
             }
@@ -336,7 +336,7 @@ async fn download_whole(
         return Ok(Some(spool));
     }
     match stream.store(&spool).await {
-        // An earlier version ends its answer after the leaves.
+        // The missing chunks follow one by one.
         Ok(()) | Err(BlobError::Transport(_)) => Ok(Some(spool)),
         Err(error) => Err(error),
     }

@@ -31,7 +31,7 @@ const UNDERWAY: usize = 3;
 /// Longest time that a batch waits for its next chunk. On a slow line, chunks are thus stored one by one.
 const BATCH_WAIT: Duration = Duration::from_millis(250);
 
-/// The query that asks for a long vector in the same response. Earlier versions ignore it.
+/// The query that asks for a long vector in the same response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct WithChunks {

@@ -3,6 +3,7 @@ use proptest::prelude::*;
 use quorate_crypto::merkle::leaf_hash;
 
 use super::*;
+use crate::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use crate::store::Store;
 
 fn sample(len: usize, seed: u64) -> Vec<u8> {
@@ -340,7 +341,7 @@ async fn serve(answers: Vec<(&'static str, &'static str)>) -> String {
             let _ = stream.read(&mut request).await.unwrap();
             let len = body.len();
             let answer = format!(
-                "HTTP/1.1 200 OK\r\ncontent-type: {kind}\r\ncontent-length: {len}\r\nconnection: close\r\n\r\n{body}"
+                "HTTP/1.1 200 OK\r\n{WIRE_HEADER}: {WIRE_VERSION}\r\ncontent-type: {kind}\r\ncontent-length: {len}\r\nconnection: close\r\n\r\n{body}"
             );
             stream.write_all(answer.as_bytes()).await.unwrap();
         }

@@ -6,6 +6,8 @@
 use std::future::Future;
 
 use reqwest::{RequestBuilder, Response};
+
+use crate::services::wire_version::{WIRE_HEADER, WIRE_VERSION, check_answer};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -48,16 +50,17 @@ pub(crate) fn block_on<T>(runtime: &Handle, answer: impl Future<Output = T>) -> 
     runtime.block_on(answer)
 }
 
-/// Sends a request.
+/// Sends a request to a service, and compares their wire versions.
 ///
 /// # Errors
 /// As [`RequestBuilder::send`].
 pub async fn send(request: RequestBuilder) -> reqwest::Result<Response> {
+    let request = request.header(WIRE_HEADER, WIRE_VERSION);
     #[cfg(feature = "simulation")]
     if world::is_running() {
-        return world::send(request).await;
+        return world::send(request).await.map(check_answer);
     }
-    request.send().await
+    request.send().await.map(check_answer)
 }
 
 /// Waits for an answer of the database, which has a thread of its own.

@@ -11,3 +11,4 @@ pub mod invitations;
 pub(crate) mod proxy;
 pub mod service;
 pub mod transport;
+pub mod wire_version;

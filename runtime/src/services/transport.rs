@@ -691,6 +691,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 
     #[test]
     fn an_answer_without_a_reason_gets_one() {
@@ -727,7 +728,9 @@ mod tests {
                 count.fetch_add(1, Ordering::Relaxed);
                 let mut request = [0; 4096];
                 let _ = stream.read(&mut request).await.unwrap();
-                let rest = "content-length: 0\r\nconnection: close\r\n\r\n";
+                let rest = format!(
+                    "{WIRE_HEADER}: {WIRE_VERSION}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n"
+                );
                 stream.write_all(format!("HTTP/1.1 {answer}\r\n{rest}").as_bytes()).await.unwrap();
             }
         });

@@ -1,8 +1,8 @@
 //! Stores the entries of a service's [log](quorate_protocols::tlog), each in the row of its audit event.
 //!
 //! The column `leaf` of the table `facts` holds the salt and the entry. So an entry needs no statement and no sync of its own,
-//! and the entry with index i belongs to event i + 1. The column is not part of the migrations, because earlier versions reject
-//! a store with an unknown migration. These versions ignore the column, and leave it empty in the rows that they add.
+//! and the entry with index i belongs to event i + 1. The column is added when a log is first opened,
+//! and is empty in the rows from before.
 
 use std::ops::Range;
 use std::sync::atomic::Ordering;

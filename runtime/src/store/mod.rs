@@ -124,7 +124,18 @@ const BUSY: Duration = if cfg!(test) { Duration::from_millis(50) } else { Durati
 fn migrations() -> Migrator {
     let store = include_str!("../../migrations/0001_store.sql").into_sql_str();
     let store = Migration::new(1, "store".into(), MigrationType::Simple, store, false);
-    Migrator::with_migrations(vec![store])
+    Migrator::with_migrations(vec![store, bar_earlier_programs(2)])
+}
+
+/// Returns a migration that changes nothing. A program that lacks it refuses the store, whose jobs it could weaken.
+fn bar_earlier_programs(version: i64) -> Migration {
+    Migration::new(
+        version,
+        "one wire version".into(),
+        MigrationType::Simple,
+        "SELECT 1".into_sql_str(),
+        false,
+    )
 }
 
 /// Why the store refused or failed.

@@ -88,7 +88,7 @@ pub(super) struct SharedDatabase {
 fn migrations() -> Migrator {
     let store = include_str!("../../migrations-postgres/0001_store.sql").into_sql_str();
     let store = Migration::new(1, "store".into(), MigrationType::Simple, store, false);
-    Migrator::with_migrations(vec![store])
+    Migrator::with_migrations(vec![store, super::bar_earlier_programs(2)])
 }
 
 /// The parts of `--database`.

@@ -44,7 +44,7 @@ fn migrations() -> Migrator {
     );
     let store =
         Migration::new(1001, "authority".into(), MigrationType::Simple, sql.into_sql_str(), false);
-    Migrator::with_migrations(vec![store])
+    Migrator::with_migrations(vec![store, super::bar_earlier_programs(1002)])
 }
 
 /// A connection to an authority's database that can read but not yet write.

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use quorate_client::api::{AggregatorInfo, ListedAuthority, ServiceAnswer, WithFeatures};
+use quorate_client::api::{AggregatorInfo, ListedAuthority};
 use quorate_runtime::clock::now_ms;
 use quorate_service::http::problem::Answer;
 
@@ -10,7 +10,7 @@ use super::SharedAggregator;
 
 pub(crate) async fn about(
     State(aggregator): State<SharedAggregator>,
-) -> Answer<Json<WithFeatures<ServiceAnswer<AggregatorInfo>>>> {
+) -> Answer<Json<AggregatorInfo>> {
     let authorities = aggregator.authorities.all()?.into_iter().map(|known| ListedAuthority {
         url: known.url,
         name: known.info.name,
@@ -18,11 +18,10 @@ pub(crate) async fn about(
         verify: known.info.verify,
         exchange: known.info.exchange,
     });
-    let answer = ServiceAnswer::current(AggregatorInfo {
+    Ok(Json(AggregatorInfo {
         tenant: aggregator.tenant.clone(),
         verify: aggregator.driver.identity().verify_key().into(),
         authorities: authorities.collect(),
         now_ms: Some(now_ms()),
-    });
-    Ok(Json(WithFeatures::with_edition(answer, aggregator.authorities.find_sealed_edition())))
+    }))
 }

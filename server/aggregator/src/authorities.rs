@@ -9,23 +9,18 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use quorate_client::api::{
-    AuthorityInfo, Finding, ListedParty, ProblemBody, WithFeatures, from_json,
-};
+use quorate_client::api::{AuthorityInfo, Finding, ListedParty, ProblemBody, from_json};
 use quorate_client::joining;
 use quorate_client::keys;
 use quorate_client::vectors::bulk_info;
 use quorate_crypto::keys::{Identity, VerifyKey};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::continuity::{SignedSuccession, follow};
-use quorate_protocols::internal::ALL_AUTHORITIES_HEADER;
-use quorate_protocols::internal::LAST_EDITION;
 use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::CLOCK_SKEW_MS;
 use quorate_protocols::round::messages::Message;
-use quorate_protocols::round::totals::CAN_TAG;
 use quorate_protocols::wire::{Name, decode, encode};
 use quorate_runtime::blob::{BlobReader, BlobStream, WHOLE_BYTES};
 use quorate_runtime::caller::Subject;
@@ -38,7 +33,7 @@ use quorate_service::access::{AccessGuard, POSITION_HEADER};
 use quorate_service::http::limits::bounded;
 use quorate_service::routes::MESSAGE_BYTES;
 use quorate_service::tls_dates::choose_remedy;
-use reqwest::{Method, RequestBuilder, Response, StatusCode};
+use reqwest::{Method, RequestBuilder, Response};
 
 use crate::records::{AUTHORITY, AUTHORITY_LINE, REMOVED_PARTY};
 use delays::RoundTrips;
@@ -56,29 +51,6 @@ const NEWS: Duration = Duration::from_secs(60);
 /// First and longest wait between attempts.
 pub(crate) const FIRST_DELAY: Duration = Duration::from_millis(100);
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(5);
-
-/// Why a request to an authority got no final answer.
-#[derive(Debug)]
-pub(super) enum ExchangeFault {
-    /// The authority's version lacks the route.
-    UnknownRoute,
-    Other(String),
-}
-
-impl std::fmt::Display for ExchangeFault {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::UnknownRoute => "status 404 Not Found NOT_FOUND",
-            Self::Other(why) => why,
-        })
-    }
-}
-
-impl From<String> for ExchangeFault {
-    fn from(why: String) -> Self {
-        Self::Other(why)
-    }
-}
 
 /// An authority whose keys are pinned.
 #[derive(Clone, Debug)]
@@ -107,8 +79,6 @@ pub(crate) struct AuthorityClients {
     /// The authorities that the operator has taken off the list.
     retired: Vec<Name>,
     known: RwLock<Vec<PinnedEndpoint>>,
-    /// Whether each authority supported sealed trees in its last answer, by address.
-    seals: RwLock<HashMap<String, Option<u8>>>,
     /// The value of [`POSITION_HEADER`], by address.
     positions: RwLock<HashMap<String, String>>,
     /// The authorities that did not answer when they were last asked for their keys, by address.
@@ -174,7 +144,6 @@ impl AuthorityClients {
             urls,
             retired,
             known,
-            seals: RwLock::default(),
             lists,
             guard,
             http,
@@ -203,15 +172,6 @@ impl AuthorityClients {
         }
         let why = format!("waiting for the first connection to {}", missing.join(", "));
         Err(Rejection::new(Code::Unavailable, why))
-    }
-
-    /// Returns the latest edition of sealed trees that all authorities support, if there are enough of them.
-    ///
-    /// An authority that has not answered since this process started counts as a supporter. Otherwise its outage would turn
-    /// new jobs into exact trees.
-    pub(crate) fn find_sealed_edition(&self) -> Option<u8> {
-        let seals = self.seals.read().unwrap_or_else(PoisonError::into_inner);
-        seals.values().copied().fold((self.urls.len() > 1).then_some(LAST_EDITION), Ord::min)
     }
 
     /// The connections to authorities.
@@ -323,12 +283,8 @@ impl AuthorityClients {
         let sent = tokio::time::Instant::now();
         let answer = self.get(&format!("{url}/v1/authority")).await?;
         self.round_trips.note(url, sent.elapsed());
-        let WithFeatures::<AuthorityInfo> { mut info, features, .. } = from_json(&answer)?;
+        let mut info: AuthorityInfo = from_json(&answer)?;
         self.absent.write().unwrap_or_else(PoisonError::into_inner).remove(url);
-        self.seals
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(url.to_owned(), features.find_sealed_edition());
         let its_now_ms = info.now_ms.take();
         if info.tenant != self.tenant {
             bail!(
@@ -522,7 +478,7 @@ impl AuthorityClients {
             return AuthorityAnswer::Refused(Rejection::new(Code::Expired, why));
         }
         let path = match request {
-            Message::Register(_) => format!("{url}/v1/jobs?{CAN_TAG}"),
+            Message::Register(_) => format!("{url}/v1/jobs"),
             Message::PromiseRequest(_) => format!("{url}/v1/jobs/{job}/promises"),
             Message::KeyRequest(_) => format!("{url}/v1/jobs/{job}/keys"),
             Message::KeyAsk(_) => format!("{url}/v1/jobs/{job}/key-posts"),
@@ -561,9 +517,7 @@ impl AuthorityClients {
     ) -> Result<Result<Vec<u8>, Rejection>, String> {
         let url = self.url(to).ok_or("its address is not known")?;
         let asked = self.http.request_apart(Method::POST, &format!("{url}/v1/jobs/{job}/search"));
-        self.exchange(&url, asked.body(request), MOST_DEALT_BYTES)
-            .await
-            .map_err(|fault| fault.to_string())
+        self.exchange(&url, asked.body(request), MOST_DEALT_BYTES).await
     }
 
     /// Sends an authority the notice that a job has ended, as [`Self::exchange`] does.
@@ -572,7 +526,7 @@ impl AuthorityClients {
         to: &Name,
         job: &Hash,
         notice: Vec<u8>,
-    ) -> Result<Result<Vec<u8>, Rejection>, ExchangeFault> {
+    ) -> Result<Result<Vec<u8>, Rejection>, String> {
         if let Some(refusal) = self.find_retirement(to) {
             return Ok(Err(refusal));
         }
@@ -598,7 +552,7 @@ impl AuthorityClients {
 
     /// Adds what every post to the authority at `url` has.
     fn complete_post(&self, url: &str, request: RequestBuilder) -> RequestBuilder {
-        let request = request.timeout(TIMEOUT).header(ALL_AUTHORITIES_HEADER, "1");
+        let request = request.timeout(TIMEOUT);
         match self.positions.read().unwrap_or_else(PoisonError::into_inner).get(url) {
             Some(position) => request.header(POSITION_HEADER, position),
             None => request,
@@ -611,14 +565,12 @@ impl AuthorityClients {
         url: &str,
         request: RequestBuilder,
         most: usize,
-    ) -> Result<Result<Vec<u8>, Rejection>, ExchangeFault> {
+    ) -> Result<Result<Vec<u8>, Rejection>, String> {
         let answer = quorate_runtime::ports::send(self.complete_post(url, request)).await;
         let answer = answer.map_err(|error| error.without_url().to_string())?;
         self.http.heard(url, answer.headers());
         let status = answer.status();
-        self.note_revocations(url, status, answer.headers())
-            .await
-            .map_err(|error| error.to_string())?;
+        self.note_revocations(url, answer.headers()).await.map_err(|error| error.to_string())?;
         let body = bounded(answer, most).await.map_err(|error| error.to_string())?;
         if status.is_success() {
             return Ok(Ok(body));
@@ -631,10 +583,7 @@ impl AuthorityClients {
                 let rejection = Rejection::new(code, problem.detail);
                 Ok(Err(problem.concerns.into_iter().fold(rejection, Rejection::concerning)))
             }
-            _ if status == StatusCode::NOT_FOUND && problem.code == "NOT_FOUND" => {
-                Err(ExchangeFault::UnknownRoute)
-            }
-            _ => Err(format!("status {status} {}", problem.code).into()),
+            _ => Err(format!("status {status} {} {}", problem.code, problem.detail)),
         }
     }
 }
@@ -649,9 +598,14 @@ impl AuthorityClients {
         request: &Message,
         (len, namespace): (u64, &str),
     ) -> anyhow::Result<([Message; 2], BlobReader)> {
-        // An earlier version would compute a long key before it fails, but it rejects an unknown route at once.
-        let route = if len > WHOLE_BYTES as u64 { "releases/long" } else { "releases" };
-        let answer = self.post(to, job, route, request).await?;
+        let answer = self
+            .post(
+                to,
+                job,
+                if len > WHOLE_BYTES as u64 { "releases/long" } else { "releases" },
+                request,
+            )
+            .await?;
         let mut stream = BlobStream::of_response(answer);
         let header = stream.read_header(MESSAGE_BYTES).await?;
         let (promise, key): (Vec<u8>, Vec<u8>) = decode(&header)?;
@@ -666,7 +620,7 @@ impl AuthorityClients {
     }
 
     /// Requests a functional key, and returns the authority's message and the key's bytes that follow it. No bytes follow if the
-    /// authority has stored the key, as earlier versions always do.
+    /// authority has stored the key.
     pub(super) async fn request_key(
         &self,
         to: &Name,
@@ -697,7 +651,7 @@ impl AuthorityClients {
         let answer = answer.map_err(reqwest::Error::without_url)?;
         self.http.heard(&path, answer.headers());
         let status = answer.status();
-        self.note_revocations(&url, status, answer.headers()).await?;
+        self.note_revocations(&url, answer.headers()).await?;
         if !status.is_success() {
             // The connection stays open for the next request once the body is read.
             bounded(answer, MESSAGE_BYTES).await?;

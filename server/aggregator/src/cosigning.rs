@@ -9,7 +9,6 @@ use axum::{Extension, Json};
 use futures_util::future::join_all;
 use quorate_client::api::from_json;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::internal::ALL_AUTHORITIES_HEADER;
 use quorate_protocols::internal::find_cosigned_job;
 use quorate_protocols::job::{MAX_AUTHORITIES, Outcome};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -57,7 +56,7 @@ async fn list_cosigned(
     Ok(notes)
 }
 
-/// Posts to an authority's route under `/v1`. Returns the status if the authority rejects that, as an earlier version does.
+/// Posts to an authority's route under `/v1`. Returns the status if the authority rejects that.
 pub(super) async fn post(
     aggregator: &Aggregator,
     (authority, route): (&PinnedEndpoint, &str),
@@ -72,7 +71,6 @@ pub(super) async fn post(
     };
     let (http, url) = (aggregator.authorities.http(), format!("{}/v1/{route}", authority.url));
     let request = http.request(Method::POST, &url).timeout(TIMEOUT).body(body);
-    let request = request.header(ALL_AUTHORITIES_HEADER, "1");
     let answer = quorate_runtime::ports::send(request).await.map_err(|_| away())?;
     http.heard(&url, answer.headers());
     match answer.status() {

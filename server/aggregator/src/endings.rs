@@ -9,7 +9,7 @@ use quorate_runtime::store::Batch;
 use quorate_service::driver::Failure;
 
 use super::Aggregator;
-use super::authorities::{ExchangeFault, MAX_DELAY};
+use super::authorities::MAX_DELAY;
 use super::records::END_TOLD;
 
 /// Returns the authority that may hold a share of the job's key.
@@ -49,11 +49,6 @@ pub(super) async fn tell(aggregator: &Aggregator, job: &Hash) -> Result<Option<N
         Ok(Ok(_)) => {}
         Ok(Err(refusal)) => {
             tracing::warn!(%job, %authority, %refusal, "the authority rejected the notice that the job has ended");
-        }
-        // The notice stays due, so the next start sends it again.
-        Err(ExchangeFault::UnknownRoute) => {
-            tracing::warn!(%job, %authority, "the authority is too old to erase its key share on request; upgrade it");
-            return Ok(None);
         }
         Err(why) => {
             tracing::warn!(%job, %authority, %why, "cannot notify the authority that the job has ended, retrying");

@@ -11,7 +11,7 @@ use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::aggregator::{AggregatorMachine, JobEvent};
 use quorate_protocols::machine::Peer;
-use quorate_protocols::rejection::Code;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::role::Role;
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::SubmitHeader;
@@ -47,6 +47,12 @@ pub(super) trait ServedMachine:
     fn missing(&self) -> usize {
         0
     }
+
+    /// Returns why a running job that an earlier release has begun must not go on.
+    fn find_danger(
+        aggregator: &Aggregator,
+        job: &Hash,
+    ) -> impl Future<Output = Result<Option<Rejection>, Failure>> + Send;
 
     /// Does the machine's work and hands it the result, whatever fails here meanwhile.
     fn pursue(
@@ -128,6 +134,7 @@ pub(super) async fn poll<M: ServedMachine, T>(
 pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Hash) {
     let attempt = || async {
         aggregator.wait_for_resumption(&job).await?;
+        end_if_unsafe::<M>(&aggregator, job).await?;
         let work =
             async { tokio::try_join!(drive::<M>(&aggregator, job), M::beside(&aggregator, &job)) };
         tokio::select! {
@@ -143,6 +150,21 @@ pub(super) async fn run<M: ServedMachine>(aggregator: SharedAggregator, job: Has
         tracing::error!(%job, %error, "job interrupted, resuming shortly");
         tokio::time::sleep(MAX_DELAY).await;
     }
+}
+
+/// Fails a job that is unsafe to continue. Every start checks this, because an old backup can be restored at any time.
+async fn end_if_unsafe<M: ServedMachine>(
+    aggregator: &Aggregator,
+    job: Hash,
+) -> Result<(), Failure> {
+    let driver = M::driver(aggregator);
+    if driver.read(&job, |machine: &M| machine.outcome().is_some()).await? {
+        return Ok(());
+    }
+    if let Some(why) = M::find_danger(aggregator, &job).await? {
+        driver.handle(job, vec![JobEvent::Fail(why).into()], Batch::new()).await?;
+    }
+    Ok(())
 }
 
 /// Fails the job if an authority, or the keys that approved the job, are retired. Returns only after a failure of the store.

@@ -7,16 +7,15 @@ use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use quorate_client::api::JobSpec;
 use quorate_client::api::{
     CreateQuery, EarlierModel, Hex32, JobCreated, JobOutcome, JobStatus, JobsQuery, TokenRole,
     from_json, listed,
 };
-use quorate_client::internal::{JobDraft, Services};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::aggregator::JobEvent;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::wire::encode;
 use quorate_runtime::caller::Subject;
 use quorate_runtime::clock::{now_ms, os_rng};
 use quorate_runtime::store::{AuditRecord, Batch, Store, StoreError};
@@ -41,21 +40,10 @@ pub(crate) async fn create(
     Extension(asker): Extension<Asker>,
     Query(CreateQuery { earlier_job, earlier_model }): Query<CreateQuery>,
     body: Bytes,
-) -> Answer<(StatusCode, Json<CreatedJob>)> {
+) -> Answer<(StatusCode, Json<JobCreated>)> {
     let earlier = earlier_job.zip(earlier_model).map(|(job, model)| EarlierModel { job, model });
     let manifest = create_job(&aggregator, &principal, &asker, from_json(&body)?, earlier).await?;
-    let created = JobCreated { job: manifest.hash().into() };
-    let manifest = manifest.has_second_vertical_edition().then(|| hex::encode(encode(&manifest)));
-    Ok((StatusCode::CREATED, Json(CreatedJob { created, manifest })))
-}
-
-/// A new job. A vertical one of the second edition comes with its manifest, so that its creator can check the alignment.
-#[derive(Serialize)]
-pub(crate) struct CreatedJob {
-    #[serde(flatten)]
-    created: JobCreated,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    manifest: Option<String>,
+    Ok((StatusCode::CREATED, Json(JobCreated { job: manifest.hash().into() })))
 }
 
 /// Makes a job and begins it. Its creator may name the `earlier` model that its training continues from.
@@ -63,17 +51,15 @@ pub(super) async fn create_job(
     aggregator: &Aggregator,
     principal: &Principal,
     asker: &Asker,
-    mut draft: JobDraft,
+    mut draft: JobSpec,
     earlier: Option<EarlierModel>,
 ) -> Answer<Manifest> {
     let mut salt = [0; 16];
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
-    // The sealed edition is known only once every authority has answered.
-    aggregator.authorities.all()?;
-    let expected = draft.expected.take().map(|own| json!(own).to_string().into_bytes());
-    let job =
-        draft.resolve(Services { sealed_edition: aggregator.authorities.find_sealed_edition() })?;
+    let expected = draft.expected.take().filter(|expected| !expected.is_empty());
+    let expected = expected.map(|expected| json!(expected).to_string().into_bytes());
+    let job = draft.resolve(aggregator.authorities.all()?.len())?;
     let authorities = kept_models::choose_authorities(aggregator, job.workload()).await?;
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;
@@ -111,7 +97,7 @@ pub(super) struct JobSelection<'a> {
 /// The states by which jobs are counted and selected.
 pub(super) const STATES: [&str; 4] = ["running", "done", "failed", "cancelled"];
 
-/// The status of a job, and whether the job is suspended. Released clients know no phase for a suspension.
+/// The status of a job, and whether the job is suspended.
 #[derive(Debug, Serialize)]
 pub(crate) struct ReportedJob {
     #[serde(flatten)]

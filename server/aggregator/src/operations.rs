@@ -1,15 +1,15 @@
 //! What each route of the aggregator does, for its OpenAPI document.
 
 use quorate_client::api::{
-    AggregatorInfo, CreateQuery, FrozenRound, JobCompanions, JobCreated, JobFile, JobStatus,
+    AggregatorInfo, CreateQuery, FrozenRound, JobCompanions, JobCreated, JobSchema, JobStatus,
     JobsQuery, NewBackup, NewLine, Offer, Offered, PackagesRequest, RoundReport, VerticalQuery,
     ViewQuery, WithSum, job_examples,
 };
 use quorate_protocols::tlog::exchange::{CheckpointQuery, LogUpdate, PartyCosignatures};
 use quorate_runtime::blob::{MissingChunks, WithChunks};
 use quorate_service::openapi::{
-    BodyContent, Operation, exchange, fetch, get, many, nothing, octets, one, send, service,
-    shared, submit, text,
+    BodyContent, Operation, exchange, fetch, get, many, nothing, octets, one, send, shared, submit,
+    text,
 };
 use serde_json::json;
 
@@ -17,7 +17,7 @@ use super::tags::{TagOffer, WithTags};
 use super::{PageQuery, ResultEntry};
 
 pub(super) fn list() -> Vec<Operation> {
-    let mut job = one::<JobFile>();
+    let mut job = one::<JobSchema>();
     let examples = job_examples().filter_map(|(name, file)| {
         let about = file.lines().next().unwrap_or_default().trim_start_matches("# ");
         let value: serde_json::Value = toml::from_str(file).ok()?;
@@ -31,7 +31,7 @@ pub(super) fn list() -> Vec<Operation> {
         get(
             "GET /v1/aggregator",
             "Returns the identity of the aggregator and its authorities",
-            service::<AggregatorInfo>(),
+            one::<AggregatorInfo>(),
         ),
         get("POST /v1/invitations", "Returns the aggregator's invitation", many::<NewLine>())
             .with(201),

@@ -6,9 +6,8 @@ use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use quorate_protocols::aggregator::JobEvent;
-use quorate_protocols::internal::SALT_HEADER;
 use quorate_protocols::machine::{Context, Peer};
-use quorate_protocols::round::aggregator::{AggregatorJob, JoinOffer};
+use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::wire::message::Message;
 use quorate_runtime::store::Batch;
 use quorate_service::access::Principal;
@@ -43,11 +42,10 @@ pub(crate) async fn join(
     }
     let kind = aggregator.of(&job).await?;
     if let (Message::Join(join), MachineKind::Rounds) = (message.as_ref(), kind) {
-        let (accepts_salt, tag_key) =
-            (headers.contains_key(SALT_HEADER), tags.tag_key.map(Into::into));
-        let (join, offer) = (join.clone(), JoinOffer { accepts_salt, tag_key });
+        let join = join.clone();
+        let tag_key = tags.tag_key.map(Into::into);
         let step = move |machine: AggregatorJob, cx: &mut Context<'_>| {
-            let (next, outputs) = machine.join_with_offer(cx, &join, offer);
+            let (next, outputs) = machine.join_with_tag_key(cx, &join, tag_key);
             Ok((next, outputs, Batch::new()))
         };
         aggregator.driver.step(job, step).await?;

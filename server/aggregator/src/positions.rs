@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use axum::extract::Request;
-use axum::http::{Method, StatusCode};
+use axum::http::Method;
 use futures_util::future::join_all;
 use quorate_protocols::internal::PositionAnswer;
 use quorate_protocols::rejection::Code;
@@ -64,12 +64,9 @@ async fn exchange(
     let met = async { timeout(TIMEOUT, aggregator.authorities.meet_one(&authority.url)).await? };
     met.await.inspect_err(|_| aggregator.authorities.note_absent(authority))?;
     let query = counter.ask(Vec::from_iter(held.clone()));
-    let (answer, keeps_positions) = match post(aggregator, route, query).await? {
-        Ok(answer) => (decode(&answer)?, true),
-        // An earlier version lacks the route.
-        Err(StatusCode::NOT_FOUND) => (PositionAnswer { position: None, checkpoint: None }, false),
-        Err(status) => bail!("it answered {status}"),
-    };
+    let answer = post(aggregator, route, query).await?;
+    let answer: PositionAnswer =
+        decode(&answer.map_err(|status| anyhow!("it answered {status}"))?)?;
     // This precedes the comparison, because another exchange may settle the move meanwhile.
     let is_moving = PendingExchange::Move.read(store).await?.is_some();
     let mut behind = counter.compare(&answer).await?;
@@ -95,7 +92,7 @@ async fn exchange(
             .commit(Batch::new().put_record(HELD_CHECKPOINT, holder.as_str(), note.into_bytes()))
             .await?;
     }
-    if advances && keeps_positions {
+    if advances {
         let kept = post(aggregator, route, counter.advance().await?).await?;
         kept.map_err(|status| anyhow!("it answered {status}"))?;
     }

@@ -7,6 +7,7 @@ use quorate_client::vectors::bulk_info;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::Label;
 use quorate_protocols::machine::Peer;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenSum};
 use quorate_protocols::round::messages::FuncKey;
 use quorate_protocols::wire::message::Message;
@@ -20,7 +21,7 @@ use quorate_service::http::Problem;
 use super::bounds::check_upload;
 use super::frame::ServedMachine;
 use super::submissions::{SubmissionPlace, check_reply};
-use super::{Aggregator, endings, key_space, opening, payments, sum_erasure};
+use super::{Aggregator, endings, key_space, opening, payments, sum_erasure, tags};
 use crate::records::FUNCTIONAL_KEY;
 
 impl ServedMachine for AggregatorJob {
@@ -48,6 +49,31 @@ impl ServedMachine for AggregatorJob {
         invited.saturating_sub(self.status().submitted.len())
     }
 
+    async fn find_danger(
+        aggregator: &Aggregator,
+        job: &Hash,
+    ) -> Result<Option<Rejection>, Failure> {
+        let look = |machine: &Self| {
+            let manifest = machine.manifest();
+            let attempt = machine.live_attempt().map(|(open, _)| open.fields);
+            let is_untagged = attempt.is_some_and(|fields| !manifest.is_tagged(&fields));
+            (manifest.clone(), is_untagged, machine.result_count())
+        };
+        let (manifest, is_untagged, opened) = aggregator.driver.read(job, look).await?;
+        if let Err(why) = manifest.check_runnable() {
+            return Ok(Some(why));
+        }
+        // Every round of checked trees has had a tag.
+        if !manifest.allows_tags() || manifest.is_checked() {
+            return Ok(None);
+        }
+        let lacks_tags =
+            is_untagged || tags::count_tagged(aggregator.store(), job).await? < opened as usize;
+        let why = "an earlier version has run a round of this job without a tag, so the parties cannot verify its totals; \
+                   create the job again";
+        Ok(lacks_tags.then(|| Rejection::new(Code::BadManifest, why)))
+    }
+
     async fn pursue(aggregator: &Aggregator, job: Hash, work: OpenSum) {
         opening::open(aggregator, job, work).await;
     }
@@ -73,7 +99,7 @@ impl ServedMachine for AggregatorJob {
         match done {
             Ok(()) => true,
             Err(error) => {
-                // An earlier version, or a rejection: step by step it says why.
+                // Step by step, the authority says why.
                 tracing::debug!(%job, authority = %to, error = format!("{error:#}"), "the combined request failed, falling back to separate requests");
                 false
             }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use anyhow::Context as _;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AuthorityKey, Manifest};
@@ -11,9 +12,7 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::{AggregatorJob, OpenSum};
 use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::sealed::checked::{CheckedStart, FailedCheck};
-use quorate_protocols::sealed::{
-    AggregatorHalves, AggregatorStart, MaskedSum, RunProgress, SearchRequest,
-};
+use quorate_protocols::sealed::{AggregatorHalves, MaskedSum, RunProgress, SearchRequest};
 use quorate_protocols::wire::{Name, Signed, Verified, decode, encode};
 use quorate_runtime::backoff::Backoff;
 use quorate_runtime::blob::BlobReader;
@@ -83,20 +82,17 @@ pub(super) async fn make_result(
         })
         .await?;
     }
-    let needs_search = sum.check().map_err(EngineError::from)?;
-    let Some([searcher, dealer]) = manifest.search_authorities().filter(|_| needs_search) else {
-        return Ok(sum.result(&[]));
-    };
+    sum.check().map_err(EngineError::from)?;
+    let [searcher, dealer] =
+        manifest.search_authorities().context("the job has no sealed trees")?;
     let (sum, names) = (Arc::new(sum), [&searcher.name, &dealer.name]);
     let records = format!("{job}/{:?}/", work.label);
     let search = Search { aggregator, job, names, records, sum: &sum };
     let label = aggregator.driver.read(job, AggregatorJob::open_label).await?;
+    let label = label.context("the round is no longer open")?;
     let started = async {
         let keys = [search.find_key(searcher).await?, search.find_key(dealer).await?];
         let (sum, identity) = (Arc::clone(&sum), aggregator.driver.shared_identity());
-        let Some(label) = label else {
-            return AggregatorStart::begin(sum, work.label, (&identity, &keys), &mut os_rng());
-        };
         let members = work.ciphertexts.iter().map(|(party, _)| party.clone()).collect();
         CheckedStart::begin((manifest, sum), (label, members), (identity, &keys), &mut os_rng())
     };

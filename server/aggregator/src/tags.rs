@@ -20,7 +20,7 @@ use utoipa::IntoParams;
 use super::Aggregator;
 use super::records::{MODEL_TAG, SUM_TAG};
 
-/// The keys of `POST /v1/jobs/{job}/parties`, which earlier aggregators ignore.
+/// The keys of `POST /v1/jobs/{job}/parties` that concern tags.
 #[derive(Clone, Debug, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct TagOffer {
@@ -30,7 +30,7 @@ pub(crate) struct TagOffer {
     tag: Option<String>,
 }
 
-/// The keys of `GET /v1/jobs/{job}/view` that earlier aggregators ignore.
+/// The keys of `GET /v1/jobs/{job}/view` that concern tags.
 #[derive(Clone, Debug, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct WithTags {
@@ -102,6 +102,13 @@ pub(super) async fn lacks_model_tag(
 ) -> Result<bool, StoreError> {
     Ok(store.get_record(SUM_TAG, &record_key(job, last)).await?.is_some()
         && load_model_tags(store, job).await?.is_empty())
+}
+
+/// Returns how many of a job's sums have a tag.
+pub(super) async fn count_tagged(store: &Store, job: &Hash) -> Result<usize, StoreError> {
+    let keys = store.list_keys(SUM_TAG, &format!("{job}/")).await?;
+    // The key of a party's tag for an earlier sum has a third part.
+    Ok(keys.iter().filter(|key| key.matches('/').count() == 1).count())
 }
 
 async fn add_last_bytes(vectors: &[BlobReader]) -> anyhow::Result<Tag> {

@@ -3,7 +3,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use quorate_runtime::api::{AuthorityInfo, ServiceAnswer, WithFeatures};
+use quorate_runtime::api::AuthorityInfo;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::joining::Inheritance;
 use quorate_service::http::problem::Answer;
@@ -16,7 +16,7 @@ use super::{SharedAuthority, epochs};
 #[derive(Debug, Serialize)]
 pub(crate) struct AuthorityDescription {
     #[serde(flatten)]
-    answer: WithFeatures<ServiceAnswer<AuthorityInfo>>,
+    answer: AuthorityInfo,
     /// Whether the authority rejects jobs until its operator completes a recovery.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_review: bool,
@@ -33,16 +33,16 @@ pub(crate) struct AuthorityDescription {
 
 pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<AuthorityDescription> {
     let identity = authority.driver.identity();
-    let answer = ServiceAnswer::current(AuthorityInfo {
+    let answer = AuthorityInfo {
         name: authority.config.name.clone(),
         tenant: authority.config.tenant.clone(),
         epoch: authority.driver.epoch(),
         verify: identity.verify_key().into(),
         exchange: identity.exchange_key().into(),
         now_ms: Some(now_ms()),
-    });
+    };
     let needs_review = authority.accounts_closed || !authority.review_findings().is_empty();
-    let (answer, max_epsilon) = (WithFeatures::current(answer, true), authority.ledgers.limit());
+    let max_epsilon = authority.ledgers.limit();
     let mut inheritance = authority.inheritance.clone();
     if let Some(own) = inheritance.as_mut().filter(|_| authority.is_history_incomplete) {
         own.waived_ms = now_ms();

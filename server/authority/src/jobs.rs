@@ -1,8 +1,7 @@
 //! `POST /v1/jobs`: a manifest to sign off.
 
 use axum::body::Bytes;
-use axum::extract::{RawQuery, State};
-use axum::http::HeaderMap;
+use axum::extract::State;
 use quorate_protocols::continuity::check_own_keys;
 use quorate_protocols::fedv;
 use quorate_protocols::machine::Context;
@@ -30,12 +29,7 @@ pub(super) fn check_uncharged(has_entry: bool) -> Result<(), Rejection> {
     Ok(())
 }
 
-pub(crate) async fn register(
-    State(authority): State<SharedAuthority>,
-    RawQuery(query): RawQuery,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Answer {
+pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Bytes) -> Answer {
     let Message::Register(manifest) = routes::message(&body)? else {
         return Err(routes::wrong_message("register").into());
     };
@@ -45,7 +39,7 @@ pub(crate) async fn register(
             "the manifest names a different aggregator from the one that this authority invited";
         return Err(Rejection::new(Code::BadManifest, why).into());
     }
-    super::losses::note_aggregator(authority.driver.store(), &headers).await?;
+    super::losses::note_aggregator(authority.driver.store()).await?;
     // The aggregator repeats this request to learn whether a job has survived a change of keys.
     check_own_keys(authority.parties().first_epoch, &manifest, &authority.config.name)?;
     if authority.accounts_closed
@@ -64,7 +58,7 @@ pub(crate) async fn register(
     if manifest.is_vertical() {
         return super::vertical::register(&authority, job, manifest, has_entry).await;
     }
-    let tagged = super::tag_keys::note_job(&authority, &manifest, query.as_deref()).await?;
+    let tagged = super::tag_keys::require_tags(&job);
     let forest = super::forests::admit(&authority, &manifest).await?;
     let affordable = super::charges::check_budget(&authority, &manifest).await?;
     let (parties, state) = (authority.parties(), authority.clone());

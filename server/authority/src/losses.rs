@@ -7,8 +7,6 @@
 //! An acceptance is about the jobs before it. Parties check that, so it excuses no later loss.
 
 use axum::extract::State;
-use axum::http::HeaderMap;
-use quorate_protocols::internal::ALL_AUTHORITIES_HEADER;
 use quorate_protocols::wire::{Name, decode_own, encode};
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::{AcceptedLoss, LossReport, LossScope};
@@ -221,20 +219,17 @@ impl KnownLosses {
     }
 }
 
-/// Returns whether the aggregator last said that it names all authorities in every job.
+/// Returns whether this store has served an aggregator that names all authorities in every job. An old backup has not.
 pub(crate) async fn is_aggregator_upgraded(store: &Store) -> Result<bool, StoreError> {
     Ok(store.get_record(LOSSES, UPGRADED_AGGREGATOR).await?.is_some())
 }
 
-/// Notes what the `headers` of the aggregator's request say about its version.
-pub(super) async fn note_aggregator(store: &Store, headers: &HeaderMap) -> Result<(), StoreError> {
-    match (headers.contains_key(ALL_AUTHORITIES_HEADER), is_aggregator_upgraded(store).await?) {
-        (true, false) => {
-            store.commit(Batch::new().put_record(LOSSES, UPGRADED_AGGREGATOR, Vec::new())).await
-        }
-        (false, true) => store.commit(Batch::new().del_record(LOSSES, UPGRADED_AGGREGATOR)).await,
-        _ => Ok(()),
+/// Notes that the aggregator names all authorities in every job, as every one with this wire version does.
+pub(super) async fn note_aggregator(store: &Store) -> Result<(), StoreError> {
+    if is_aggregator_upgraded(store).await? {
+        return Ok(());
     }
+    store.commit(Batch::new().put_record(LOSSES, UPGRADED_AGGREGATOR, Vec::new())).await
 }
 
 /// Returns whether the review of the last recovery took the sums from another authority, and nobody accepted a loss.

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{Authority, SharedAuthority};
-use crate::records::{INVITED_AGGREGATOR, MEMBER, PARTY, TAGGING_AGGREGATOR};
+use crate::records::{INVITED_AGGREGATOR, MEMBER, PARTY};
 
 /// What is known of a party besides its keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -260,8 +260,6 @@ impl Authority {
             self.fact("aggregator.enrolled", json!({ "key": hex::encode(entry.verify.0) }));
         let batch =
             batch.put_record(INVITED_AGGREGATOR, "", encode(&entry.verify)).fact(audit_event);
-        // Only the operator's invitation lets an aggregator go back to a version without tags.
-        let batch = batch.del_record(TAGGING_AGGREGATOR, &hex::encode(entry.verify.0));
         self.change(batch, |members| members.aggregator = Some(entry.verify)).await
     }
 

@@ -6,8 +6,7 @@ use quorate_protocols::tlog::exchange::{LogUpdate, PartyCosignatures, RelayedQue
 use quorate_runtime::api::{AuthorityInfo, ListedParty, NewBackup, NewInvitation, NewLine};
 use quorate_runtime::blob::WithChunks;
 use quorate_service::openapi::{
-    Operation, exchange, fetch, get, many, nothing, octets, one, send, service, shared, submit,
-    text,
+    Operation, exchange, fetch, get, many, nothing, octets, one, send, shared, submit, text,
 };
 
 pub fn list() -> Vec<Operation> {
@@ -32,11 +31,7 @@ pub fn list() -> Vec<Operation> {
         .with(204),
         fetch("GET /v1/log/jobs/{job}", "Returns a job's manifest with this authority's approval"),
         fetch("GET /v1/log/sets/{set}", "Returns the signed set of contributors with this hash"),
-        get(
-            "GET /v1/authority",
-            "Returns the identity of the authority",
-            service::<AuthorityInfo>(),
-        ),
+        get("GET /v1/authority", "Returns the identity of the authority", one::<AuthorityInfo>()),
         fetch(
             "GET /v1/authority/successions",
             "Returns the authority's earlier keys, each with its signature on the next key",

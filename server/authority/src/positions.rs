@@ -4,10 +4,8 @@
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use quorate_protocols::internal::{
-    ALL_AUTHORITIES_HEADER, PositionAnswer, PositionQuery, StorePosition,
-};
+use axum::http::StatusCode;
+use quorate_protocols::internal::{PositionAnswer, PositionQuery, StorePosition};
 use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_runtime::caller::Subject;
 use quorate_runtime::store::{Batch, StoreError};
@@ -22,7 +20,6 @@ use super::{SharedAuthority, losses};
 pub(super) async fn exchange(
     State(authority): State<SharedAuthority>,
     Extension(principal): Extension<Principal>,
-    headers: HeaderMap,
     body: Bytes,
 ) -> Answer {
     let PositionQuery { key, position, checkpoints } = decode(&body)?;
@@ -51,10 +48,9 @@ pub(super) async fn exchange(
     };
     // The size of the newest checkpoint would show a party when others submit.
     let is_party = matches!(principal, Principal::Peer(Subject::Party(_)));
-    // Without tokens, only the header tells the aggregator from a party.
-    let is_aggregator = matches!(principal, Principal::Peer(Subject::Aggregator));
-    if is_aggregator || (!is_party && headers.contains_key(ALL_AUTHORITIES_HEADER)) {
-        losses::note_aggregator(store, &headers).await?;
+    // Without tokens, the caller may be a party. Then the next job tells.
+    if matches!(principal, Principal::Peer(Subject::Aggregator)) {
+        losses::note_aggregator(store).await?;
     }
     let checkpoint = (!is_party).then(|| newest.to_string());
     Ok(routes::octets(encode(&PositionAnswer { position, checkpoint })))

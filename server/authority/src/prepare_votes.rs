@@ -30,6 +30,7 @@ pub(crate) async fn promise(
         let minimums = state.config.minima.clone();
         let step = move |machine: AuthorityJob, cx: &mut Context<'_>| {
             // The operator may have raised them since the job was signed off.
+            machine.manifest().check_runnable()?;
             minimums.check_running(machine.manifest())?;
             let freeze = request.freeze.clone();
             let event = AuthorityEvent::Message(Message::PromiseRequest(request).into());

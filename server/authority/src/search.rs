@@ -12,7 +12,7 @@ use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::authority::AuthorityJob;
 use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::sealed::checked::{DealtPart, FailedCheck, check_part, deal_part};
-use quorate_protocols::sealed::{self, OpenRun, OpenedSearch, SearchRequest, SearcherRun};
+use quorate_protocols::sealed::{OpenRun, OpenedSearch, SearchRequest, SearcherRun};
 use quorate_protocols::wire::{decode, decode_own, encode};
 use quorate_runtime::clock::{now_ms, os_rng};
 use quorate_runtime::machine::log_line;
@@ -65,10 +65,11 @@ pub(crate) async fn answer(
     Ok(routes::octets(answered.await.map_err(|_| Failure::Interrupted)??))
 }
 
-/// Returns a job whose keys are still valid.
+/// Returns a job that may run, and whose keys are still valid.
 async fn load_job(authority: &Authority, job: &Hash) -> Result<AuthorityJob, Failure> {
     let machine = authority.driver.read(job, AuthorityJob::clone).await?;
     check_own_keys(authority.parties().first_epoch, machine.manifest(), &authority.config.name)?;
+    machine.manifest().check_runnable()?;
     Ok(machine)
 }
 
@@ -110,10 +111,6 @@ async fn respond(
             let read = |machine: &AuthorityJob| FailedCheck::read(&notice, machine.manifest());
             Err(authority.driver.read(&job, read).await?.into())
         }
-        SearchRequest::Deal { begin, nonce, part } => {
-            let machine = load_job(authority, &job).await?;
-            work(move || sealed::deal(&machine, &identity, (&begin, &nonce), part)).await
-        }
         SearchRequest::DealChecked(request) => {
             let machine = load_job(authority, &job).await?;
             *dealt = None;
@@ -126,24 +123,11 @@ async fn respond(
             let newest = dealt.take();
             work(move || check_part(&machine, &identity, &request, newest)).await
         }
-        SearchRequest::Begin(begin) => {
-            let (machine, opened) =
-                (load_job(authority, &job).await?, load_opened(authority, &job).await?);
-            let begin = move || {
-                SearcherRun::begin((&machine, opened.as_ref()), &identity, &begin, &mut os_rng())
-            };
-            Ok(keep(slot, work(begin).await?))
-        }
         SearchRequest::BeginChecked(begin) => {
             let (machine, opened) =
                 (load_job(authority, &job).await?, load_opened(authority, &job).await?);
             let begin = move || {
-                SearcherRun::begin_checked(
-                    (&machine, opened.as_ref()),
-                    &identity,
-                    &begin,
-                    &mut os_rng(),
-                )
+                SearcherRun::begin((&machine, opened.as_ref()), &identity, &begin, &mut os_rng())
             };
             Ok(keep(slot, work(begin).await?))
         }

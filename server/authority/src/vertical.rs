@@ -4,7 +4,7 @@
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::fedv::authority::{EvaluateBatch, VerticalAuthorityJob};
+use quorate_protocols::fedv::authority::{NoWork, VerticalAuthorityJob};
 use quorate_protocols::fedv::messages::VerticalMessage;
 use quorate_protocols::fedv::{label_charge, spec};
 use quorate_protocols::job::Manifest;
@@ -30,9 +30,9 @@ pub(super) async fn ask(
     let (parties, state) = (authority.parties(), authority.clone());
     // What a score key began may be finished; nothing else begins under other minimums.
     let finishes = matches!(message, Message::Vertical(VerticalMessage::ProductAsk(_)));
-    let mut done = authority
+    let done = authority
         .vertical
-        .step::<EvaluateBatch>(job, move |machine, cx| {
+        .step::<NoWork>(job, move |machine, cx| {
             if !finishes {
                 // The operator may have raised them since the job was signed off.
                 state.config.minima.check_running(machine.manifest())?;
@@ -41,12 +41,6 @@ pub(super) async fn ask(
             Ok((next, outputs, Batch::new()))
         })
         .await?;
-    // Counted and stored before it is computed; asked again, it is computed again.
-    if let Some(work) = done.work.pop() {
-        let identity = authority.vertical.shared_identity();
-        let answer = quorate_runtime::ports::compute(move || work.answer(&identity, &job)).await;
-        return routes::reply(&answer.map_err(|_| Failure::Interrupted)??);
-    }
     routes::reply(done.answer()?)
 }
 
@@ -116,5 +110,5 @@ pub(super) async fn register(
         };
         Ok((next, outputs, Batch::new()))
     };
-    routes::reply(authority.vertical.create::<EvaluateBatch>(job, register).await?.answer()?)
+    routes::reply(authority.vertical.create::<NoWork>(job, register).await?.answer()?)
 }

@@ -8,7 +8,7 @@ use axum::http::header::{CONTENT_LENGTH, HOST};
 use quorate_tests::testbed::{Testbed, wait_until};
 use tokio::runtime::Runtime;
 
-use super::sealed_models::{assert_says, create};
+use super::sealed_models::create;
 use super::tables::run_script;
 use super::two_commands::copy_examples;
 
@@ -59,32 +59,12 @@ fn start_parties(world: &mut Testbed, authority: &str, job: &str) {
 }
 
 #[test]
-fn withheld_offers_end_the_job_instead() {
+fn withheld_offers_end_the_job() {
     let runtime = Runtime::new().unwrap();
     let (mut world, authority) =
         deploy(&runtime, |path, body| (!path.ends_with("/vertical/transfer")).then_some(body));
     let job = create(&world, FLAGS);
     start_parties(&mut world, &authority, &job);
     let listen = || FIRMS.map(|name| world.log(name)).concat();
-    wait_until("a party to leave", || listen().contains("aligns only by oblivious transfer"));
-    let said = listen();
-    assert!(!said.contains("the authorities help to align"), "{said}");
-}
-
-#[test]
-fn a_manifest_without_the_alignment_fails_its_creator_and_warns_every_party() {
-    let runtime = Runtime::new().unwrap();
-    let (mut world, authority) = deploy(&runtime, |_, body| {
-        Some(
-            str::from_utf8(&body)
-                .map_or(body.clone(), |job| job.replace("pad-vertical-4", "pad").into()),
-        )
-    });
-    let said = world.fail(&format!("job create {FLAGS}"));
-    let (_, rest) = said.split_once("left the alignment out of job ").expect(&said);
-    start_parties(&mut world, &authority, &rest[..64]);
-    for name in FIRMS {
-        world.ends(name);
-        assert_says(&world.log(name), &["this job names no alignment"]);
-    }
+    wait_until("a party to leave", || listen().contains("does not show every party's offer"));
 }

@@ -185,8 +185,7 @@ fn an_open_deployment_is_closed_without_changing_its_addresses() {
     world.resume("auth-1", &named);
 
     world.write("token", &world.run("token create anna --role creator --store agg"));
-    let keys =
-        "scheme = 'elgamal'\nring = 32\n[threshold]\nthreshold = 2\n[sum]\ndim = 3\nmax_abs = 9";
+    let keys = "scheme = 'elgamal'\nmodulus_bits = 32\n[threshold]\nthreshold = 2\n[sum]\ndim = 3\nmax_abs = 9";
     world.write("job.toml", &format!("title = 't'\nmax_parties = 3\nquorum = 3\n{keys}\n"));
     world.until(|| {
         fetch(&world.aggregator, "GET", "/readyz", "").is_ok_and(|said| said == "ready\n")

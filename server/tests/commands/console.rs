@@ -284,7 +284,7 @@ mod external {
         let markup = "<img src=x onerror=\"document.title='run'\">";
         let file = |title: &str, quorum: u32| {
             format!(
-                "title = '''{title}'''\nmax_parties = 5\nquorum = {quorum}\ngrace_seconds = 0.2\n\
+                "title = '''{title}'''\nmax_parties = 5\nquorum = {quorum}\nstraggler_grace_seconds = 0.2\n\
                  [sum]\ndim = 3\nrounds = 2\nmax_abs = 1000000\n"
             )
         };

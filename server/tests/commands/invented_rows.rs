@@ -123,44 +123,17 @@ fn a_bank_counts_the_trainings_of_each_month_in_its_window() {
 }
 
 #[test]
-fn a_bank_and_the_creator_are_warned_of_exact_splits() {
+fn no_job_file_gets_trees_of_a_retired_edition() {
     let world = start();
-    change_setting(&world, SAFE_SETTING, LIMITED);
     let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
-    let head = "format = 2\ntitle = 'old'\nmax_parties = 3\nquorum = 3";
-    for (trees, is_warned) in [("edition = 6", true), ("", false)] {
-        world.write("j.toml", &format!("{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"));
-        for command in ["job create j.toml".to_owned(), check_new(&world, "j.toml")] {
-            let said = run_loudly(&world, &command);
-            assert_eq!(said.contains("whose splits carry no noise"), is_warned, "{said}");
-        }
-    }
-}
-
-#[test]
-fn a_bank_with_a_limit_finishes_a_training_without_noise_but_joins_no_other() {
-    let mut world = start();
-    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
-    let head = "format = 2\ntitle = 'old'\nmax_parties = 3\nquorum = 3";
-    let trees = "edition = 5\ntrees = 2\ndepth = 1";
-    world.write("old.toml", &format!("{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"));
-    let (job, risk) = (create(&world, "old.toml"), "whose values carry no noise");
-    let advice = "; to leak less, upgrade all services and parties, and train a new model without \
-                  naming an edition. Only private trees (--epsilon) bound the leak";
-    assert_says(&run_loudly(&world, "job create old.toml"), &[risk, advice]);
-    for name in BANKS {
-        let settings = std::fs::read_to_string(world.path(&format!("{name}.toml"))).unwrap();
-        world.write(&format!("{name}.toml"), &settings.replace(SAFE_SETTING, LIMITED));
-        world.write("lax.toml", &settings.replace(SAFE_SETTING, "\nrequire-sealed = true\n"));
-        world.start("lax", &format!("party --config lax.toml --job {job}"));
-        wait_until("the warning", || world.log("lax").contains(risk));
-        world.kill("lax");
-        std::fs::remove_file(world.log_path("lax")).unwrap();
-    }
-    train(&mut world, &job);
-    for flags in ["old.toml", "--from bank-0.json --rounds 2"] {
-        let refused = world.fail(&check_new(&world, flags));
-        assert_says(&refused, &["MANIFEST_BELOW_MINIMA: this party limits", risk]);
+    let head = "title = 'old'\nmax_parties = 3\nquorum = 3";
+    for edition in [1, 5, 6] {
+        world.write(
+            "j.toml",
+            &format!("{head}\n[boost]\nedition = {edition}\n[boost.schema]\n{schema}"),
+        );
+        let why = format!("trees of edition {edition} are no longer trained; remove edition");
+        assert_says(&world.fail("job create j.toml"), &[&why]);
     }
 }
 

@@ -1,6 +1,5 @@
 //! The standard names of job keys as flags, and a workload that has no command-line code of its own.
 
-use quorate_client::api::RENAMED_KEYS;
 use serde_json::{Value, json};
 
 use super::{ChildProcess, ProcessDeployment};
@@ -33,13 +32,9 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
     let (job, result) = run_job(&world, &format!("--train s.toml --parties 3 --rounds 1 {flags}"));
     let trees = &result["workload"]["boost"];
     assert_eq!((&trees["row_share"], &trees["held_out_permille"]), (&json!(0.5), &json!(200)));
-    for command in ["unlearn", "erase"] {
-        world.run(&format!(
-            "job {command} {job} --party bank-0 --retrain exact --out {command}.toml"
-        ));
-        let written = std::fs::read_to_string(world.path(&format!("{command}.toml"))).unwrap();
-        assert!(written.contains("\nsubsample = 0.5\n"), "{written}");
-    }
+    world.run(&format!("job unlearn {job} --party bank-0 --retrain exact --out again.toml"));
+    let written = std::fs::read_to_string(world.path("again.toml")).unwrap();
+    assert!(written.contains("\nsubsample = 0.5\n"), "{written}");
     for (flag, key) in [
         ("--modulus-bits 16", "modulus_bits"),
         ("--pad-cipher rc4", "pad_cipher"),
@@ -47,18 +42,13 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
         ("--straggler-grace-seconds=-1", "straggler_grace_seconds"),
         ("--colsample 2", "colsample is 2, but the allowed range is 0.01 to 1"),
         ("--learning-rate 20", "learning_rate is 20, but the allowed range is 1e-6 to 10"),
-        ("--held-out 0.9", "validation_fraction"),
+        ("--validation-fraction 0.9", "validation_fraction"),
     ] {
         let error = world.fail(&format!("job create --train s.toml --parties 3 {flag}"));
         assert!(error.contains(key), "{flag}: {error}");
     }
     let error = world.fail("job create --audit model.json --member trained --parties 3");
     assert!(error.contains("`validation_fraction`"), "{error}");
-    let help = world.run("job create --help");
-    for (old, new) in RENAMED_KEYS {
-        let is_listed = |key: &str| help.contains(&format!("--{} ", key.replace('_', "-")));
-        assert!(is_listed(new) && !is_listed(old), "{new}: {help}");
-    }
 }
 
 #[test]

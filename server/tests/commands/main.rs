@@ -271,7 +271,7 @@ fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
 /// Whoever creates a job chooses its epsilon: a table `[privacy]` alone hides nothing.
 #[test]
 fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
-    let world = ProcessDeployment::start();
+    let world = ProcessDeployment::start_as(&["--max-epsilon", "1000", "--any-data-set"], &[]);
     let data = world.write("d.csv", "1,2,3\n");
     let weak = "title = \"weak\"\nmax_parties = 5\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n\
                 [privacy]\ndata_set = \"d\"\nepsilon = 1000.0\nclip = 10.0\nnoise_multiplier = 0.5\n";

@@ -74,7 +74,7 @@ fn the_creator_is_told_why_trees_with_noise_are_not_private() {
     let (way, private) = ("to get private trees, ", "private trees, and counts");
     for (general, trees, expected) in [
         ("format = 2", "", Ok(private)),
-        ("format = 1", "", Ok("")),
+        ("", "", Ok(private)),
         ("format = 2", "splits = 'best'", Err("remove splits")),
         ("format = 2", "splits = 'random'", Err("remove splits")),
         ("format = 2", "edition = 2", Err("remove edition")),

@@ -1,40 +1,25 @@
-//! The requests and manifests of frozen jobs, which releases have recorded in `tests/jobs`.
+//! The manifests of frozen jobs, from every entrance. `tests/jobs/recorded.tsv` has their hashes.
 //!
-//! A job that yields other bytes may not run on released services, or compute something else. After
-//! a deliberate change of a default, `QUORATE_BLESS=1` rewrites `recorded.tsv`.
+//! After a deliberate change of a default, `QUORATE_BLESS=1` rewrites that file.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, channel};
 
+use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use quorate_client::api::{JobFile, from_json};
-use quorate_client::internal::{JobDraft, Services};
+use quorate_client::api::{JobSpec, from_json};
 use quorate_crypto::keys::Identity;
-use quorate_protocols::job::AuthorityKey;
+use quorate_protocols::job::{AuthorityKey, Manifest};
+use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use quorate_tests::testbed::text;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
 use crate::quorate;
-
-/// The services that a job meets.
-#[derive(Clone, Copy)]
-struct RecordedServices {
-    name: &'static str,
-    authorities: u8,
-    /// The latest edition of sealed trees that they announce. Those of edition 5 announce none.
-    edition: Option<u8>,
-}
-
-const SERVICES: [RecordedServices; 4] = [
-    RecordedServices { name: "1", authorities: 1, edition: None },
-    RecordedServices { name: "2", authorities: 2, edition: None },
-    // Their sealed trees have edition 6, and their private ones edition 7.
-    RecordedServices { name: "2 of 0.6.0", authorities: 2, edition: Some(7) },
-    RecordedServices { name: "2 of 0.7.0", authorities: 2, edition: Some(8) },
-];
 
 fn locate(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/jobs").join(name)
@@ -44,27 +29,31 @@ fn read(name: &str) -> String {
     std::fs::read_to_string(locate(name)).unwrap()
 }
 
-/// An aggregator that only says whether it can seal, and passes each request on.
+/// An aggregator that only lists its authorities, and passes each request on.
 struct Recorder {
     url: String,
     requests: Receiver<String>,
 }
 
 impl Recorder {
-    fn start(runtime: &Runtime, services: RecordedServices) -> Self {
-        let (sender, requests) = channel();
-        let features = Json(
-            json!({ "sealed_trees": services.authorities > 1, "sealed_edition": services.edition }),
-        );
-        let record = move |request: String| async move {
-            sender.send(request).unwrap();
-            Json(json!({ "job": "0".repeat(64) }))
-        };
-        let routes = Router::new().route("/v1/aggregator", get(features));
-        let routes = routes.route("/v1/jobs", post(record));
+    fn start(runtime: &Runtime, authorities: u8) -> Self {
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        runtime.spawn(axum::serve(listener, routes).into_future());
+        let key = "0".repeat(64);
+        let list = |number| json!({ "url": url, "name": format!("a{number}"), "epoch": 0, "verify": key, "exchange": key });
+        let listed = Vec::from_iter((1..=authorities).map(list));
+        let about = Json(json!({ "tenant": "t", "verify": key, "authorities": listed }));
+        let (sender, requests) = channel();
+        let record = move |request: String| async move {
+            sender.send(request).unwrap();
+            Json(json!({ "job": key }))
+        };
+        let routes =
+            Router::new().route("/v1/aggregator", get(about)).route("/v1/jobs", post(record));
+        runtime.spawn(
+            axum::serve(listener, routes.layer(axum::middleware::map_response(add_wire_version)))
+                .into_future(),
+        );
         Self { url, requests }
     }
 
@@ -80,99 +69,87 @@ impl Recorder {
     }
 }
 
-/// Returns the hash of the manifest that an aggregator makes of a request, or the code of its
-/// error.
-fn hash_manifest(request: &str, services: RecordedServices) -> String {
-    let RecordedServices { authorities, edition, .. } = services;
+async fn add_wire_version(mut answer: Response) -> Response {
+    answer.headers_mut().insert(WIRE_HEADER, WIRE_VERSION.into());
+    answer
+}
+
+/// Returns the manifest that an aggregator with so many authorities makes of a request.
+fn resolve(request: &str, authorities: u8) -> Result<Manifest, Rejection> {
     let name = |text: &str| Name::new(text).unwrap();
     let key = |number: u8| {
         AuthorityKey::of(&name(&format!("a{number}")), 0, &Identity::from_bytes(&[number; 64]))
     };
-    let keys = || (1..=authorities).map(key).collect();
-    let (verify, salt) = (Identity::from_bytes(&[9; 64]).verify_key(), [7; 16]);
-    let resolve = |services| {
-        let job = from_json::<JobDraft>(request.as_bytes())?.resolve(services)?;
-        job.into_manifest(name("t"), verify, keys(), salt)
-    };
-    let of_file = from_json::<JobFile>(request.as_bytes())
-        .and_then(|job| job.into_manifest(name("t"), verify, keys(), salt));
-    assert_eq!(resolve(Services::current(authorities > 1)), of_file, "{request}");
-    let manifest =
-        resolve(Services { sealed_edition: (authorities > 1).then_some(edition.unwrap_or(5)) });
-    manifest.map_or_else(|rejection| rejection.code.to_string(), |job| job.hash().to_string())
+    let keys = (1..=authorities).map(key).collect();
+    let verify = Identity::from_bytes(&[9; 64]).verify_key();
+    from_json::<JobSpec>(request.as_bytes())?.into_manifest(name("t"), verify, keys, [7; 16])
 }
 
-/// Returns the name and the text of each frozen job file, in both formats.
-fn list_files() -> Vec<(String, String)> {
-    let mut files = Vec::new();
+/// Returns the request of each entrance and job, or `None` if the entrance rejects the job.
+fn list_requests(authorities: u8) -> BTreeMap<(&'static str, String), Option<String>> {
+    let runtime = Runtime::new().unwrap();
+    let aggregator = Recorder::start(&runtime, authorities);
+    let mut requests = BTreeMap::new();
     for entry in locate("files").read_dir().unwrap() {
         let name = format!("files/{}", entry.unwrap().file_name().display());
-        let keys = read(&name).replace("format = 2\n", "");
-        files.push((format!("{name}, format 2"), format!("format = 2\n{keys}")));
-        files.push((name, keys));
+        let keys = toml::from_str::<Value>(&read(&name)).unwrap();
+        requests.insert(("command", name.clone()), aggregator.create([name.as_str()]));
+        requests.insert(("http", name), Some(keys.to_string()));
     }
-    files.sort();
-    files
-}
-
-/// Returns a line for each job: entrance, job, services, manifest, and the command's request.
-fn record(chosen: &[RecordedServices]) -> Vec<String> {
-    let (runtime, folder) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
-    let (file, mut lines) = (folder.path().join("job.toml"), Vec::new());
-    for &services in chosen {
-        let aggregator = Recorder::start(&runtime, services);
-        let mut add = |entrance: &str, job: &str, request: Option<String>| {
-            let manifest = request.as_deref().map(|request| hash_manifest(request, services));
-            let manifest = manifest.unwrap_or_else(|| "rejected".to_owned());
-            // The other requests stand in their own files.
-            let request = request.filter(|_| entrance == "command").unwrap_or_else(|| "-".into());
-            lines.push(format!("{entrance}\t{job}\t{}\t{manifest}\t{request}", services.name));
-        };
-        for (name, keys) in list_files() {
-            std::fs::write(&file, &keys).unwrap();
-            add("command", &name, aggregator.create(file.to_str()));
-            add("http", &name, Some(toml::from_str::<Value>(&keys).unwrap().to_string()));
-        }
-        for flags in read("flags.txt").lines() {
-            add("command", flags, aggregator.create(flags.split(' ')));
-        }
-        for line in read("python.tsv").lines() {
-            let [job, count, request] = line.split('\t').collect::<Vec<_>>()[..] else {
-                panic!("{line}");
-            };
-            if count == services.authorities.to_string() {
-                add("python", job, (request != "rejected").then(|| request.to_owned()));
-            }
-        }
+    for flags in read("flags.txt").lines() {
+        requests.insert(("command", flags.to_owned()), aggregator.create(flags.split(' ')));
     }
-    lines
+    for line in read("python.tsv").lines() {
+        let (job, request) = line.split_once('\t').unwrap();
+        requests.insert(("python", job.to_owned()), Some(request.to_owned()));
+    }
+    requests
 }
 
 #[test]
-fn every_entrance_yields_the_records_of_the_newest_services() {
-    let [.., newest] = SERVICES;
-    let recorded = read("recorded.tsv");
-    let lines = recorded.lines().filter(|line| line.split('\t').nth(2) == Some(newest.name));
-    compare(&record(&[newest]), &Vec::from_iter(lines));
-}
-
-mod long {
-    use super::*;
-
-    #[test]
-    fn every_entrance_yields_the_recorded_requests_and_manifests() {
-        let found = record(&SERVICES);
-        if std::env::var_os("QUORATE_BLESS").is_some() {
-            std::fs::write(locate("recorded.tsv"), found.join("\n") + "\n").unwrap();
+fn every_entrance_yields_the_recorded_manifests_and_the_same_for_the_same_job() {
+    let mut lines = Vec::new();
+    for authorities in [1, 2] {
+        let requests = list_requests(authorities);
+        let mut manifests = BTreeMap::new();
+        for ((entrance, job), request) in &requests {
+            let manifest = request.as_deref().map(|request| resolve(request, authorities));
+            let shown = match &manifest {
+                Some(Ok(manifest)) => manifest.hash().to_string(),
+                Some(Err(rejection)) => rejection.code.to_string(),
+                None => "rejected".to_owned(),
+            };
+            lines.push(format!("{entrance}\t{job}\t{authorities}\t{shown}"));
+            let untitled = manifest
+                .and_then(Result::ok)
+                .map(|manifest| Manifest { title: String::new(), ..manifest });
+            manifests.insert((*entrance, job.as_str()), untitled);
         }
-        compare(&found, &Vec::from_iter(read("recorded.tsv").lines()));
+        // Each line has one job as a file, a Python class and flags. A dash marks an entrance that cannot express it.
+        for line in read("alike.tsv").lines().skip(1) {
+            let [file, class, flags] = line.split('\t').collect::<Vec<_>>()[..] else {
+                panic!("{line}")
+            };
+            let file = format!("files/{file}");
+            let expected = &manifests[&("command", file.as_str())];
+            assert!(expected.is_some(), "{file}");
+            for entrance in [("python", file.as_str()), ("python", class), ("command", flags)] {
+                if entrance.1 != "-" {
+                    assert_eq!(
+                        &manifests[&entrance], expected,
+                        "{entrance:?} with {authorities} authorities"
+                    );
+                }
+            }
+        }
     }
-}
-
-fn compare(found: &[String], recorded: &[&str]) {
-    assert_eq!(found.len(), recorded.len());
-    let changed = found.iter().zip(recorded).filter(|(found, recorded)| found != recorded);
-    let changed: Vec<_> =
-        changed.map(|(found, recorded)| format!("- {recorded}\n+ {found}")).collect();
+    if std::env::var_os("QUORATE_BLESS").is_some() {
+        std::fs::write(locate("recorded.tsv"), lines.join("\n") + "\n").unwrap();
+    }
+    let recorded = read("recorded.tsv");
+    assert_eq!(lines.len(), recorded.lines().count());
+    let changed = lines.iter().zip(recorded.lines()).filter(|(found, recorded)| found != recorded);
+    let changed =
+        Vec::from_iter(changed.map(|(found, recorded)| format!("- {recorded}\n+ {found}")));
     assert!(changed.is_empty(), "{}", changed.join("\n"));
 }

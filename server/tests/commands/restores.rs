@@ -294,21 +294,21 @@ fn an_operator_declares_a_restore_that_keeps_the_files() {
     world.close("agg");
     create(&world, "anna", "--store agg");
     world.kill("agg");
-    world.resume("agg", "--store agg --witness guard");
+    world.resume("agg", "--store agg --rollback-guard guard");
     world.kill("agg");
     run_shell(&world, "cp -a agg snapshot");
-    world.resume("agg", "--store agg --witness guard");
+    world.resume("agg", "--store agg --rollback-guard guard");
     world.run("token revoke anna --store agg");
     world.kill("agg");
     run_shell(&world, "cp snapshot/store.sqlite* agg");
     let start = format!(
-        "aggregator --listen 127.0.0.1:0 --authority {} --store agg --witness guard",
+        "aggregator --listen 127.0.0.1:0 --authority {} --store agg --rollback-guard guard",
         world.authority
     );
     assert!(world.fail(&start).contains("quorate store restored"));
     assert!(world.fail("store restored --store auth-1").contains("authority recover"));
-    world.run("store restored --store agg --witness guard");
-    world.resume("agg", "--store agg --witness guard");
+    world.run("store restored --store agg --rollback-guard guard");
+    world.resume("agg", "--store agg --rollback-guard guard");
     assert!(is_suspended(&world, "anna"));
 }
 

@@ -15,6 +15,7 @@ use quorate_client::transport::Transport;
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use quorate_server::service::access::{AccessSetup, Enrolment, OPERATOR_TOKEN};
 use quorate_server::service::http::{Access, Limits};
 use quorate_server::{aggregator, authority};
@@ -151,7 +152,7 @@ fn filled(path: &str, job: &str) -> String {
 async fn admits(url: &str, method: &str, token: Option<&String>) -> bool {
     let method = Method::from_bytes(method.as_bytes()).unwrap();
     let client = Client::builder().redirect(Policy::none()).build().unwrap();
-    let mut request = client.request(method, url);
+    let mut request = client.request(method, url).header(WIRE_HEADER, WIRE_VERSION);
     if let Some(token) = token {
         request = request.bearer_auth(token);
     }

@@ -100,8 +100,9 @@ fn a_result_does_not_reveal_whether_one_table_was_sampled() {
 fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
     for model in ["logistic", "boost"] {
         let world = deployment([3000, 2500, 1500]);
-        let settings =
-            format!("--train s.toml --model {model} --rounds 2 --held-out 0.3 --max-rows 1200");
+        let settings = format!(
+            "--train s.toml --model {model} --rounds 2 --validation-fraction 0.3 --max-rows 1200"
+        );
         let (shown, json) = result(&world, &settings);
         assert!(
             json["row_limit"]["cut"] != "no" && shown.contains("more than 1200 rows"),

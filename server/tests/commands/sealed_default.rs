@@ -1,8 +1,5 @@
 //! The choice between sealed and exact trees when a job is created.
 
-use std::io::{Read as _, Write as _};
-use std::net::TcpListener;
-
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::workload::{BoostSpec, Workload};
 use quorate_runtime::service::Service;
@@ -15,12 +12,12 @@ const SERVICES_REMEDY: &str = "use an aggregator with at least two authorities";
 const SCHEMA: &str = "target = \"fraud\"\nclasses = [\"no\", \"yes\"]\n\
     columns = [{ name = \"age\", kind = { numeric = { offset = 50.0, scale_log2 = 6 } } }]";
 
-/// Starts two authorities, and returns the address of the second. `front` returns the address at which the aggregator reaches it.
-fn start(front: impl FnOnce(&str) -> String) -> (ProcessDeployment, String) {
+/// Starts two authorities, and returns the address of the second.
+fn start() -> (ProcessDeployment, String) {
     let mut testbed = Testbed::new(test_program());
     let authority = testbed.authority("auth-1").serve();
     let second = testbed.authority("auth-2").serve();
-    let aggregator = testbed.aggregator("agg", &[&authority, &front(&second)]).serve();
+    let aggregator = testbed.aggregator("agg", &[&authority, &second]).serve();
     testbed.aggregator_url = Some(aggregator.clone());
     let world = ProcessDeployment { testbed, aggregator, authority };
     prepare(&world);
@@ -29,15 +26,13 @@ fn start(front: impl FnOnce(&str) -> String) -> (ProcessDeployment, String) {
 
 fn prepare(world: &ProcessDeployment) {
     world.write("s.toml", SCHEMA);
-    for (name, general) in [("old", ""), ("new", "format = 2"), ("sealed", "sealed = true")] {
+    for (name, general) in
+        [("old", "format = 1"), ("plain", ""), ("new", "format = 2"), ("sealed", "sealed = true")]
+    {
         let head = format!("title = \"t\"\nmax_parties = 3\n{general}");
         let job = format!("{head}\n[boost]\ndepth = 6\n[boost.schema]\n{SCHEMA}");
         world.write(&format!("{name}.toml"), &job);
     }
-}
-
-fn read_about(url: &str, role: &str) -> Value {
-    serde_json::from_str(&fetch(url, "GET", &format!("/v1/{role}"), "").unwrap()).unwrap()
 }
 
 fn fetch_manifest(world: &ProcessDeployment, job: &str) -> Manifest {
@@ -68,9 +63,7 @@ fn create(world: &ProcessDeployment, arguments: &str) -> (String, BoostSpec, Opt
 
 #[test]
 fn two_authorities_seal_by_default_and_written_settings_win() {
-    let (world, second) = start(str::to_owned);
-    assert_eq!(read_about(&second, "authority")["sealed_trees"], true);
-    assert_eq!(read_about(&world.aggregator, "aggregator")["sealed_trees"], true);
+    let (world, _) = start();
     let train = "--train s.toml --parties 3";
     let (_, sealed, note) = create(&world, train);
     let defaults =
@@ -79,7 +72,7 @@ fn two_authorities_seal_by_default_and_written_settings_win() {
     let flags = create(&world, &format!("{train} --rounds 100 --colsample 0.5")).1;
     assert_eq!(flags, BoostSpec { trees: 100, column_share: 0.5, ..sealed.clone() });
     let deep = BoostSpec { depth: 6, ..sealed.clone() };
-    for file in ["new.toml", "sealed.toml"] {
+    for file in ["plain.toml", "new.toml", "sealed.toml"] {
         let (_, trees, note) = create(&world, file);
         assert_eq!((&trees, note), (&deep, None));
     }
@@ -87,15 +80,10 @@ fn two_authorities_seal_by_default_and_written_settings_win() {
     let (_, exact, note) = create(&world, &format!("{train} --exact"));
     assert_eq!((exact.edition, exact.trees, exact.depth, exact.l2), (3, 100, 6, 10.0));
     assert!(note.unwrap().ends_with("to get sealed trees, remove --exact or sealed = false"));
-    let (_, old, note) = create(&world, "old.toml");
-    assert_eq!((old.edition, old.trees, old.l2, old.gamma), (3, 100, 5.0, 0.0));
-    let note = note.unwrap();
-    assert!(
-        note.contains("add format = 2, whose defaults are") && !note.contains("depth"),
-        "{note}"
-    );
+    let error = world.fail("job create old.toml");
+    assert!(error.contains("reads only format 2"), "{error}");
     let (job, trees, _) = create(&world, "sealed.toml --exact");
-    assert_eq!(trees, old);
+    assert_eq!(trees, exact);
     let page = fetch(&world.aggregator, "GET", &format!("/console/jobs/{job}"), "").unwrap();
     assert!(page.contains("This job trains exact trees"), "{page}");
 
@@ -112,7 +100,6 @@ fn two_authorities_seal_by_default_and_written_settings_win() {
 }
 
 fn assert_trees_stay_exact(world: &ProcessDeployment) {
-    assert_eq!(read_about(&world.aggregator, "aggregator")["sealed_trees"], false);
     let error = world.fail("job create sealed.toml");
     assert!(error.contains(&format!("cannot seal the trees; {SERVICES_REMEDY}")), "{error}");
     let request: Value =
@@ -133,42 +120,9 @@ fn one_authority_gives_exact_trees_and_a_note() {
     assert_eq!((of_file, again), (trees, note));
 }
 
-/// Starts services of which one authority does not name a `feature`, as an earlier version.
-fn start_without(feature: &str) -> ProcessDeployment {
-    let (world, _) = start(|url| {
-        let mut about = read_about(url, "authority");
-        about.as_object_mut().unwrap().remove(feature).unwrap();
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap();
-        std::thread::spawn(move || {
-            for mut stream in listener.incoming().flatten() {
-                let _ = stream.read(&mut [0; 8192]);
-                let _ = write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{about}");
-            }
-        });
-        format!("http://{address}")
-    });
-    world
-}
-
-#[test]
-fn an_authority_that_does_not_name_sealed_trees_prevents_them() {
-    assert_trees_stay_exact(&start_without("sealed_trees"));
-}
-
-#[test]
-fn an_earlier_authority_limits_the_edition() {
-    let world = start_without("sealed_edition");
-    assert_eq!(read_about(&world.aggregator, "aggregator")["sealed_edition"], 5);
-    let file = std::fs::read_to_string(world.path("new.toml")).unwrap();
-    world.write("named.toml", &file.replace("[boost]", "[boost]\nedition = 6"));
-    let error = world.fail("job create named.toml");
-    assert!(error.contains(&format!("cannot seal the trees; {SERVICES_REMEDY}")), "{error}");
-}
-
 #[test]
 fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
-    let (world, second) = start(str::to_owned);
+    let (world, second) = start();
     for bank in 0..4 {
         let row = |row: usize| {
             let age = (row * 7 + bank) % 100;

@@ -138,10 +138,8 @@ fn a_job_names_who_created_it_and_ended_jobs_are_not_told_to_who_waits() {
         id = text(&world.job(&["create", file[0], file[1], file[2]]).stdout).trim().to_owned();
         !id.is_empty()
     });
-    let facts = quorate()
-        .args(["log", "--json", "--token"])
-        .arg(operator.join("operator.token"))
-        .output();
+    let facts =
+        quorate().args(["log", "--json", "--token"]).arg(operator.join("operator.token")).output();
     let facts = text(&facts.unwrap().stdout);
     let created = facts.lines().find(|line| line.contains("job.created-by")).unwrap();
     assert!(created.contains("anna") && created.contains(&id), "{created}");

@@ -42,7 +42,7 @@ fn a_party_fails_if_the_result_lacks_its_rows() {
     let world = ProcessDeployment::start();
     let noise = "[privacy]\ndata_set = 'd'\nepsilon = 8.0\nclip = 10.0\nnoise_multiplier = 2.0";
     // Attempts repeat until both others have submitted, so no deadline changes the sum.
-    let keys = "title = 'one'\nmax_parties = 3\nquorum = 2\ngrace_seconds = 1\ncollect_seconds = 10\n\
+    let keys = "title = 'one'\nmax_parties = 3\nquorum = 2\nstraggler_grace_seconds = 1\nround_timeout_seconds = 10\n\
                 max_attempts = 1000";
     world.write("job.toml", &format!("{keys}\n[sum]\ndim = 3\nmax_abs = 1000\n{noise}"));
     let job = world.run("job create job.toml").trim().to_owned();

@@ -92,7 +92,7 @@ fn the_command_of_the_timer_writes_a_backup_that_recovers_the_authority() {
 #[test]
 fn a_restored_aggregator_names_the_jobs_that_cannot_resume() {
     let mut world = ProcessDeployment::start();
-    let file = "title = 't'\nmax_parties = 2\nquorum = 2\ncollect_seconds = 10\n[sum]\ndim = 2\nmax_abs = 9999\nrounds = 5000\n";
+    let file = "title = 't'\nmax_parties = 2\nquorum = 2\nround_timeout_seconds = 10\n[sum]\ndim = 2\nmax_abs = 9999\nrounds = 5000\n";
     world.write("job.toml", file);
     let job = world.run("job create job.toml").trim().to_owned();
     let data = world.write("d.csv", &(0..5000).map(|row| format!("{row},1\n")).collect::<String>());

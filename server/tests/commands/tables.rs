@@ -131,7 +131,7 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
         |model: &Value| model["state"]["progress"]["Boost"]["trees"].as_array().map_or(0, Vec::len);
     for (kind, more, count) in [("logistic", &[][..], 0), ("boost", &["--rounds", "4"][..], 4)] {
         let usual = ["--train", schema.to_str().unwrap(), "--model", kind, "--parties", "3"];
-        let first = run(&[&usual, &["--held-out", "0.3"][..], more].concat(), &files);
+        let first = run(&[&usual, &["--validation-fraction", "0.3"][..], more].concat(), &files);
         assert_eq!(trees(&first), count);
         files[0] = write(1, 0, if kind == "boost" { 500 } else { 600 });
         let last = models[0].with_extension("last.json");

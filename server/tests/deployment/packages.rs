@@ -263,17 +263,6 @@ async fn what_the_chart_starts_gets_ready() {
 }
 
 #[test]
-fn the_chart_accepts_the_old_key_of_the_rollback_guard() {
-    let chart = HelmChart::new();
-    let render = |key: &str| {
-        chart.objects("one", &["role=authority", &format!("{key}.enabled=true,{key}.size=1Gi")])
-    };
-    let Some(objects) = render("rollbackGuard") else { return };
-    assert!(objects.iter().any(|object| object.to_string().contains("--rollback-guard=")));
-    assert_eq!(render("witness"), Some(objects));
-}
-
-#[test]
 fn the_chart_takes_labels_a_priority_and_a_user() {
     let values =
         ["role=aggregator", "podLabels.team=risk,priorityClassName=high,userId=1000680000"];

@@ -1,7 +1,7 @@
 //! Messages, views and stored states of vertical jobs, and the messages of both alignments, at live machines of all roles.
 #![no_main]
 use libfuzzer_sys::fuzz_target;
-use quorate_crypto::psi::TagList;
+use quorate_crypto::psi::check_tags;
 use quorate_simulation::vertical::fuzz;
 
 fuzz_target!(|data: &[u8]| {
@@ -20,7 +20,7 @@ fuzz_target!(|data: &[u8]| {
         _ if *kind == 9 => quorate_simulation::vertical::trees::attacks::fuzz_leaves(rest),
         _ if *kind == 14 => quorate_crypto::psi::transfer::fuzz::fuzz_message(rest),
         _ => {
-            let _ = TagList::decode(rest, u32::from(*kind));
+            let _ = check_tags(rest);
         }
     }
 });

@@ -66,7 +66,7 @@ pub(super) fn limit_budget() -> Result<f64> {
 
 pub(super) fn describe(stake: Stake, parties: u32) -> Result<JobSpec> {
     let sum = JobSpec::of_sum("sum", parties, SumTable { dim: 1, rounds: 1, max_abs: 9 });
-    let sum = JobSpec { quorum: 2, grace_seconds: 60.0, ..sum };
+    let sum = JobSpec { quorum: 2, straggler_grace_seconds: 60.0, ..sum };
     Ok(match stake {
         Stake::Guard | Stake::Consent => {
             let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 10 };

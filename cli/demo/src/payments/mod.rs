@@ -212,8 +212,8 @@ fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
         k_min: K_MIN,
         colluders: COLLUDERS,
         threshold: Some(ThresholdTable { holders: None, threshold: Some(K_MIN + COLLUDERS) }),
-        grace_seconds: 1.0,
-        collect_seconds: if loses_bank { LOST_BANK_SECONDS } else { BANK_SECONDS },
+        straggler_grace_seconds: 1.0,
+        round_timeout_seconds: if loses_bank { LOST_BANK_SECONDS } else { BANK_SECONDS },
         ..JobSpec::of_workload(&title, options.banks + 1, Workload::Payments(spec.clone()))
     }
 }

@@ -282,7 +282,7 @@ fn job_spec(
     let work = workload.train().map_or(0.0, |spec| {
         spec.max_rows as f64 * spec.params() as f64 * f64::from(spec.local.epochs)
     });
-    let grace_seconds = 3.0 + work * 4e-8;
+    let straggler_grace_seconds = 3.0 + work * 4e-8;
     let parties = u32::try_from(prepared.banks.len()).unwrap_or(u32::MAX);
     let title: String = format!("demo on {}", source.input.name).chars().take(60).collect();
     let of_all = matches!(workload, Workload::Boost(_));
@@ -292,8 +292,8 @@ fn job_spec(
         quorum: if of_all { parties } else { K_MIN + COLLUDERS },
         k_min: K_MIN + COLLUDERS - colluders,
         colluders,
-        grace_seconds,
-        collect_seconds: 60.0 + 2.0 * grace_seconds,
+        straggler_grace_seconds,
+        round_timeout_seconds: 60.0 + 2.0 * straggler_grace_seconds,
         key_seconds: 120.0,
         max_attempts: 8,
         ..JobSpec::of_workload(&title, parties, workload)

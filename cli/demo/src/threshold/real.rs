@@ -117,7 +117,7 @@ fn job_spec(plan: &TrainingPlan, setting: &Setting<'_>, scheme: &str) -> anyhow:
         k_min: K_MIN,
         colluders: COLLUDERS,
         // Nobody is late here, only slow.
-        grace_seconds: 120.0,
+        straggler_grace_seconds: 120.0,
         threshold: Some(ThresholdTable { holders: Some(HOLDERS), threshold: Some(NEEDED) }),
         privacy: Some(PrivacyTable {
             unit: Unit::Record,

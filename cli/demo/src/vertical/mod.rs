@@ -251,9 +251,11 @@ fn job_spec(source: &LearningSource, spec: &VerticalSpec) -> anyhow::Result<JobS
         quorum: K_MIN + COLLUDERS,
         k_min: K_MIN,
         colluders: COLLUDERS,
+        // The paper's training, which the plaintext reference repeats.
+        vertical_edition: Some(1),
         // Nobody stays away for good: every batch waits for every party.
-        grace_seconds: 120.0,
-        collect_seconds: 300.0,
+        straggler_grace_seconds: 120.0,
+        round_timeout_seconds: 300.0,
         ..JobSpec::of_workload(&title, parties, Workload::Vertical(spec.clone()))
     })
 }

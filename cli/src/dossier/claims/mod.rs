@@ -8,7 +8,7 @@ mod quality;
 use std::collections::BTreeSet;
 
 use clap::Args;
-use quorate_client::api::RENAMED_KEYS;
+use quorate_client::api::name_job_key;
 use quorate_client::learn::audit::PrivacyAudit;
 use quorate_client::learn::row_limit::RowLimit;
 use quorate_client::payments::civil::format_time;
@@ -392,8 +392,7 @@ fn flat(path: &str, value: &Value, rows: &mut Vec<Vec<String>>) {
     match value {
         Value::Object(fields) => {
             for (name, value) in fields.iter().filter(|(name, _)| *name != "schema") {
-                let renamed = RENAMED_KEYS.iter().find(|(old, _)| *old == name.as_str());
-                let name = renamed.map_or(name.as_str(), |(_, new)| *new);
+                let name = name_job_key(name);
                 let path = if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
                 flat(&path, value, rows);
             }

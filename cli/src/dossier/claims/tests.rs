@@ -100,7 +100,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
 
     let status = serde_json::json!({
         "job": Hex32::from(training.hash()), "title": training.title, "workload": "boost", "scheme": "pad",
-        "phase": "done", "round": 3, "attempt": 0, "opened": 3, "rounds": 3, "floor": 3, "joined": [],
+        "phase": "Finished", "round": 3, "attempt": 0, "opened": 3, "rounds": 3, "floor": 3, "joined": [],
         "submitted": [], "outcome": null, "created_ms": 1_790_000_000_000u64, "ended_ms": 1_790_000_100_000u64,
     });
     let status: JobStatus = serde_json::from_value(status).unwrap();

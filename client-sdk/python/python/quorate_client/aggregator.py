@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from . import _core, _local_access, binary
-from .jobs import Average, Continue, JobSpec, Sum, with_old_keys
+from .jobs import Continue, JobSpec
 
 #: Seconds between looks at a job.
 LOOK = 0.5
@@ -20,17 +20,6 @@ LOOK = 0.5
 def _flags(**options: Any) -> list[str]:
     """Returns a command-line flag for each option that is not `None`."""
     return [f"--{name}={value}" for name, value in options.items() if value is not None]
-
-
-def _settle_bound(job: Mapping[str, Any]) -> dict[str, Any]:
-    """Applies the default of `prove_bound`, and omits a false value, which earlier aggregators would reject."""
-    keys = dict(job)
-    is_proved = keys.pop("prove_bound", None)
-    if is_proved is None:
-        is_proved = _core.choose_proof(
-            keys.get("scheme"), json.dumps(keys.get("robust"), default=dict)
-        )
-    return keys if is_proved is False else keys | {"prove_bound": is_proved}
 
 
 def _expand(path: str | PathLike[str] | None) -> Path | None:
@@ -77,49 +66,27 @@ class Aggregator:
 
         It warns if the job trains exact trees without noise.
         """
-        path, written = "/v1/jobs", None
+        path = "/v1/jobs"
         if isinstance(spec, Continue):
             earlier = spec.model.document
             path += f"?earlier_job={earlier['job']}&earlier_model={earlier['model_hash']}"
-        if isinstance(spec, Sum | Average) and spec.match_names is None:
-            return self._create_by_name(spec._format() | spec.to_dict())
-        # Job files keep the edition of private trees that they had.
-        prefers_rules = isinstance(spec, JobSpec)
         if isinstance(spec, JobSpec):
-            written = spec._written_tree_keys()
-            keys = spec._format() | spec.to_dict()
-            expected = spec._find_expected()
-            spec = {"expected": expected} | keys if expected else keys
+            spec = spec.to_dict()
         elif not isinstance(spec, Mapping):
             file = Path(spec).expanduser().read_text(encoding="utf-8")
             text, note = _core.read_job(file)
-            spec, written = json.loads(text), _core.written_tree_keys(file)
+            spec = json.loads(text)
             if note:
                 warnings.warn(note, stacklevel=2)
-        request = json.dumps(with_old_keys(_settle_bound(spec)))
-        request, note = _core.settle_sealing(request, written, self._read_features, prefers_rules)
+        request = json.dumps(dict(spec), default=dict)
+        note = _core.foresee_job(request, self._count_authorities)
         created = self._ask("POST", path, request)
         if note:
             warnings.warn(note, stacklevel=2)
         return str(created["job"])
 
-    def _read_features(self) -> str:
-        return json.dumps(self._ask("GET", "/v1/aggregator"))
-
-    def _create_by_name(self, spec: dict[str, Any]) -> str:
-        """Creates a job with `match_names`, or without it if the aggregator rejects only that key."""
-        try:
-            return self.create({"match_names": True} | spec)
-        except _core.Refused as refused:
-            if refused.code not in ("MALFORMED", "BAD_MANIFEST"):
-                raise
-        job = self.create(spec)
-        warnings.warn(
-            "the aggregator rejected match_names, so all parties must pass their arrays in the same order; upgrade "
-            "the aggregator, or pass match_names=False",
-            stacklevel=3,
-        )
-        return job
+    def _count_authorities(self) -> int:
+        return len(self._ask("GET", "/v1/aggregator")["authorities"])
 
     def jobs(self) -> list[dict[str, Any]]:
         """Returns all jobs, oldest first."""

@@ -589,7 +589,7 @@ class Secure(Strategy):
         *,
         clip: float = 64.0,
         round_timeout_seconds: float = 86_400.0,
-        collect_seconds: float | None = None,
+        round_timeout_seconds: float | None = None,
         assume_mean_only: bool = False,
     ) -> None:
         for inner in _unwrap(strategy):
@@ -600,8 +600,10 @@ class Secure(Strategy):
             aggregator if isinstance(aggregator, Aggregator) else Aggregator(aggregator)
         )
         self.clip = clip
-        # `collect_seconds` is the old name of `round_timeout_seconds`.
-        self.collect_seconds = round_timeout_seconds if collect_seconds is None else collect_seconds
+        # `round_timeout_seconds` is the old name of `round_timeout_seconds`.
+        self.round_timeout_seconds = (
+            round_timeout_seconds if round_timeout_seconds is None else round_timeout_seconds
+        )
         self._job: str | None = None
         #: The job in which the banks compare what they were asked.
         self._check = ""
@@ -650,7 +652,7 @@ class Secure(Strategy):
                 rounds=2 * MAX_REQUESTS,
                 max_rows=1,
                 clip=2.0,
-                round_timeout_seconds=self.collect_seconds,
+                round_timeout_seconds=self.round_timeout_seconds,
                 match_names=False,
             )
             self._check = self.aggregator.create(check)

@@ -5,13 +5,11 @@ Pass general keys that have no argument in `settings`. `docs/job-reference.md` l
 
 from __future__ import annotations
 
-import functools
 import json
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, fields, make_dataclass
-from operator import attrgetter
-from typing import Any, TypeVar
+from dataclasses import dataclass, field, make_dataclass
+from typing import Any
 
 from . import _core
 from .results import Model
@@ -23,49 +21,9 @@ NARROW_CLIP, WIDE_CLIP = 64.0, 4096.0
 #: Bits of a sum for whole numbers: 64, without 24 for the fraction, the sign, and one to spare.
 WHOLE_BITS = 38
 #: General keys of a job that change how many bits there are.
-CODING_KEYS = frozenset(("scheme", "ring", "frac_bits", "max_parties"))
-#: The old name of each renamed job key, by its standard name.
-OLD_KEYS = {new: old for old, new in _core.renamed_keys()}
+CODING_KEYS = frozenset(("scheme", "modulus_bits", "frac_bits", "max_parties"))
 #: The table, Python names and keys of every workload.
 WORKLOADS: list[dict[str, Any]] = json.loads(_core.workloads())
-
-SpecClass = TypeVar("SpecClass", bound=type)
-
-
-class _ExactDefault(int):
-    """A default that applies only to exact trees. The type tells it from an argument with the same value."""
-
-
-EXACT_TREES, EXACT_DEPTH = _ExactDefault(100), _ExactDefault(6)
-
-
-def with_old_keys(table: Table) -> dict[str, Any]:
-    """Returns a job or a table with the old names of renamed keys, which every aggregator accepts."""
-    renamed = {}
-    for key, value in table.items():
-        old = OLD_KEYS.get(key, key)
-        if old in renamed:
-            new = next(new for new in OLD_KEYS if OLD_KEYS[new] == old)
-            raise ValueError(f"{new} is also set by its old name {old}; remove {old}")
-        renamed[old] = with_old_keys(value) if isinstance(value, Mapping) else value
-    return renamed
-
-
-def _accept_old_names(cls: SpecClass) -> SpecClass:
-    """Makes the old names of a dataclass's fields work as arguments and attributes."""
-    names = {OLD_KEYS[one.name]: one.name for one in fields(cls) if one.name in OLD_KEYS}
-    init = cls.__init__  # type: ignore[misc]
-
-    @functools.wraps(init)
-    def __init__(self: Any, *args: Any, **named: Any) -> None:
-        # The old name takes precedence, because `dataclasses.replace` always passes the standard name, too.
-        renamed = {new: named.pop(old) for old, new in names.items() if old in named}
-        init(self, *args, **named | renamed)
-
-    cls.__init__ = __init__  # type: ignore[misc]
-    for old, new in names.items():
-        setattr(cls, old, property(attrgetter(new)))
-    return cls
 
 
 def _without_none(**keys: Any) -> dict[str, Any]:
@@ -90,8 +48,7 @@ class JobSpec:
         title: Title that people see.
         quorum: Number of parties that must submit. The default is all parties, all banks of a payments job, or 2
             in a vertical job.
-        privacy: Differential privacy, as in the table `[privacy]` of a job file. `epsilon` is the total of the data
-            set, or this job's own if `settings` has `"format": 2`.
+        privacy: Differential privacy, as in the table `[privacy]` of a job file.
         settings: Other general keys of a job file, such as `colluders`. They override the arguments.
         round_timeout_seconds: Time that parties have to compute and submit in a round.
         straggler_grace_seconds: Time to wait for more parties after enough have submitted.
@@ -114,8 +71,8 @@ class JobSpec:
         raise NotImplementedError
 
     def to_dict(self) -> dict[str, Any]:
-        """Returns the job as a dictionary, with the key names that every aggregator accepts."""
-        table = with_old_keys(self.table())
+        """Returns the job as a dictionary."""
+        table = self.table()
         quorum = _core.default_quorum(next(iter(table), ""), self.parties)
         spec = {
             "title": self.title or type(self).__name__.lower(),
@@ -125,17 +82,11 @@ class JobSpec:
         }
         if self.privacy is not None:
             spec["privacy"] = dict(self.privacy)
-        if getattr(self, "match_names", None):
+        if getattr(self, "match_names", False):
             spec["match_names"] = True
+        if expected := self._find_expected():
+            spec["expected"] = expected
         return spec | self._general_keys()
-
-    def _format(self) -> dict[str, int]:
-        """Returns the key `format`, unless released programs rely on `epsilon` as the data set's total."""
-        return {} if self.privacy else {"format": 2}
-
-    def _written_tree_keys(self) -> list[str] | None:
-        """Returns the keys of `[boost]` that the caller chose, or `None` if the job has no default trees."""
-        return None
 
     def _find_expected(self) -> dict[str, Any]:
         """Returns the key `expected` of a training, which its model stores."""
@@ -148,7 +99,7 @@ class JobSpec:
             pad_cipher=self.pad_cipher,
             modulus_bits=self.modulus_bits,
         )
-        return with_old_keys(keys) | with_old_keys(self.settings)
+        return keys | dict(self.settings)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -159,21 +110,19 @@ class Sum(JobSpec):
         dim: Number of values in a vector.
         max_abs: Maximum absolute value of one party's value.
         rounds: Number of sums.
-        match_names: Whether parties match arrays and columns by name. The default is `True` if the aggregator supports
-            it. Pass `False` if a party or an authority runs a version without this key.
+        match_names: Whether parties match arrays and columns by name.
     """
 
     dim: int
     max_abs: int
     rounds: int = 1
-    match_names: bool | None = None
+    match_names: bool = True
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[sum]`."""
         return {"sum": {"dim": self.dim, "rounds": self.rounds, "max_abs": self.max_abs}}
 
 
-@_accept_old_names
 @dataclass(frozen=True, kw_only=True)
 class Average(JobSpec):
     """Weighted means of all parties' real vectors, such as the weights of a model.
@@ -186,8 +135,7 @@ class Average(JobSpec):
             no room for it. It is 64 with `privacy`, or with settings that change the encoding.
         max_rows: Maximum number of rows behind one party's vector. With 1, all parties have the same weight.
         round_timeout_seconds: Time that a round waits for a party that is away.
-        match_names: Whether parties match arrays and columns by name. The default is `True` if the aggregator supports
-            it. Pass `False` if a party or an authority runs a version without this key.
+        match_names: Whether parties match arrays and columns by name.
     """
 
     dim: int
@@ -195,7 +143,7 @@ class Average(JobSpec):
     clip: float = math.nan
     max_rows: int = 1 << 20
     round_timeout_seconds: float = 86_400.0
-    match_names: bool | None = None
+    match_names: bool = True
 
     def __post_init__(self) -> None:
         if math.isnan(self.clip):
@@ -210,7 +158,7 @@ class Average(JobSpec):
     def table(self) -> dict[str, Any]:
         """Returns the table `[average]` and the encoding of its numbers."""
         table = {"dim": self.dim, "rounds": self.rounds, "max_rows": self.max_rows}
-        return {"average": table, "clip": self.clip, "collect_seconds": self.round_timeout_seconds}
+        return {"average": table, "clip": self.clip}
 
 
 @dataclass(frozen=True)
@@ -235,7 +183,6 @@ class Stats(JobSpec):
         return {"stats": table | {"max_rows": self.max_rows}}
 
 
-@_accept_old_names
 @dataclass(frozen=True)
 class Train(JobSpec):
     """Training of a built-in model on tables that have the same columns at all parties.
@@ -269,16 +216,18 @@ class Train(JobSpec):
             table = {key: table[key] for key in ("schema", "model", "max_rows")}
         if self.rounds is not None:
             table["rounds"] = self.rounds
-        general = {"held_out": self.validation_fraction, "fair": self.fair and dict(self.fair)}
+        general = {
+            "validation_fraction": self.validation_fraction,
+            "fair": self.fair and dict(self.fair),
+        }
         return {"train": table} | {key: value for key, value in general.items() if value}
 
 
-@_accept_old_names
 @dataclass(frozen=True)
 class Boost(JobSpec):
     """Boosted trees, trained on the rows of all parties.
 
-    The defaults in the signature are those of exact trees. Sealed trees have their own for the settings that you omit.
+    The settings that you omit get the defaults of the kind of trees: private, sealed or exact.
 
     Args:
         schema: Columns that every party must have.
@@ -300,8 +249,8 @@ class Boost(JobSpec):
     """
 
     schema: Schema
-    trees: int = EXACT_TREES
-    depth: int = EXACT_DEPTH
+    trees: int | None = None
+    depth: int | None = None
     number: tuple[str, float, float] | None = None
     validation_fraction: float | None = None
     options: Table = field(default_factory=dict)
@@ -313,11 +262,6 @@ class Boost(JobSpec):
     monotone: Mapping[str, int] | None = field(default=None, kw_only=True)
     epsilon: float | None = field(default=None, kw_only=True)
     data_set: str = field(default="default", kw_only=True)
-
-    def _written_tree_keys(self) -> list[str]:
-        named = _without_none(trees=self.trees, depth=self.depth, colsample=self.colsample)
-        chosen = [key for key, value in named.items() if not isinstance(value, _ExactDefault)]
-        return [*chosen, *self.options]
 
     def _general_keys(self) -> dict[str, Any]:
         keys = _without_none(sealed=self.sealed) | _spend(self, self.epsilon, self.data_set)
@@ -337,7 +281,7 @@ class Boost(JobSpec):
             raise TypeError(
                 "Boost takes a Schema. To add trees to a model, use Continue(model, ...)"
             )
-        table: dict[str, Any] = {"trees": self.trees, "depth": self.depth}
+        table = _without_none(trees=self.trees, depth=self.depth, patience=self.patience)
         if self.number is None:
             table["schema"] = self.schema.for_job()
             table |= _without_none(real=self.schema._job_ranges()["real"])
@@ -349,16 +293,9 @@ class Boost(JobSpec):
             table["schema"] = {"columns": columns, "target": name, "classes": []}
             half = math.ceil(math.log2((high - low) / 2))
             table["real"] = {"offset": (low + high) / 2, "scale_log2": half}
-        preset = json.loads(_core.training(json.dumps(table["schema"]), "boost", self.parties))
-        table |= {key: preset["boost"][key] for key in ("l2", "column_share")}
-        if "real" not in table:
-            # In a regression, `gamma` is in squared units of the target, so no default suits every target.
-            table["gamma"] = preset["boost"]["gamma"]
-        held_out = {"held_out": self.validation_fraction} if self.validation_fraction else {}
-        table |= with_old_keys(_without_none(subsample=self.subsample, colsample=self.colsample))
-        table |= _without_none(patience=self.patience) | with_old_keys(self.options)
-        edition = _core.choose_edition(self.settings.get("scheme"), json.dumps(table))
-        return {"boost": _without_none(edition=None if self.sealed else edition) | table} | held_out
+        table |= _without_none(subsample=self.subsample, colsample=self.colsample)
+        general = _without_none(validation_fraction=self.validation_fraction or None)
+        return {"boost": table | dict(self.options)} | general
 
 
 @dataclass(frozen=True)
@@ -402,20 +339,20 @@ class Tune(JobSpec):
     tries: int = 32
     options: Table = field(default_factory=dict)
 
-    def _written_tree_keys(self) -> list[str] | None:
-        is_exact = isinstance(self.training, Boost) and self.training.sealed is False
-        return None if is_exact else self.training._written_tree_keys()
-
     def _general_keys(self) -> dict[str, Any]:
         if isinstance(self.training, Boost) and self.training.epsilon is not None:
             raise ValueError("a tuning has no noise, so it cannot keep to epsilon; remove epsilon")
-        roles = self.training._roles() if isinstance(self.training, Boost) else {}
-        return roles | super()._general_keys()
+        keys = {}
+        if isinstance(self.training, Boost):
+            keys = self.training._roles()
+            if self.training.sealed is False:
+                keys["sealed"] = False
+        return keys | super()._general_keys()
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[tune]`."""
         table = self.training.table()
-        share = table.pop("held_out", None)
+        share = table.pop("validation_fraction", None)
         if share is not None and "boost" in table:
             # The job that follows holds rows out, too.
             table["boost"] = table["boost"] | {"held_out_permille": round(1000 * share)}
@@ -465,7 +402,10 @@ class Evaluate(JobSpec):
         elif self.alert_at is not None:
             table["alert_at"] = self.alert_at
         # Other schemes and shorter words may lack the room for all rows.
-        if not self.privacy and not {"scheme", "ring", "privacy"} & self._general_keys().keys():
+        if (
+            not self.privacy
+            and not {"scheme", "modulus_bits", "privacy"} & self._general_keys().keys()
+        ):
             table["max_rows"] = max(table["max_rows"], (1 << 32) // max(self.parties, 1))
         return {"evaluate": table | dict(self.options)}
 
@@ -539,8 +479,7 @@ class Vertical(JobSpec):
             }
         if any(one is not None for one in chosen):
             raise ValueError("model, rounds and epsilon need schemas; set them in the table")
-        holder = _without_none(holder=self.label_holder)
-        return {"vertical": with_old_keys(self.vertical) | holder}
+        return {"vertical": dict(self.vertical) | _without_none(label_holder=self.label_holder)}
 
 
 @dataclass(frozen=True)
@@ -555,7 +494,7 @@ class Payments(JobSpec):
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[payments]`, and the scheme that it needs."""
-        return {"payments": dict(self.payments), "scheme": "elgamal", "ring": 32}
+        return {"payments": dict(self.payments), "scheme": "elgamal", "modulus_bits": 32}
 
 
 def _plain(value: Any) -> Any:

@@ -84,7 +84,6 @@ class RiskTable(JobSpec):
         if not isinstance(self.label_days, int | np.integer) or self.label_days < 0:
             raise ValueError("label_days must be a whole number of at least 0")
         return {
-            "format": 2,
             "title": _make_title(self.key, self.period, self.label_days),
             "sum": {"dim": self.cells, "rounds": 1, "max_abs": _MAX_ABS},
             "privacy": {"epsilon": self.epsilon, "data_set": self.period, "clip": UNIT},

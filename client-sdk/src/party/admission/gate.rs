@@ -74,7 +74,7 @@ impl Gate<'_> {
         if job.privacy.noise().is_none() {
             return Ok(ChargeTerms::default());
         }
-        // Only a job without `format = 2` at a party without such rules may set the total itself.
+        // A stored job may have set the total itself, but only at a party without such rules.
         let is_strict = owner.requires_sealing() || owner.requires_noise();
         let is_bound = job.workload.has_private_trees() || (is_strict && job.hides_records());
         let factor = find_own_noise_factor(job).filter(|_| owner.counts_own_noise());
@@ -95,7 +95,7 @@ impl Gate<'_> {
             other => other.rounds(),
         };
         let Some(mut charge) = job.charge(0).filter(|_| rounds > 0) else { return Ok(None) };
-        // Any other job without `format = 2` runs until its own total is spent.
+        // Any other job that has set the total runs until that is spent.
         if BudgetLimit::of(&charge.noise) != BudgetLimit::SetByOwner && !owner.counts_own_noise() {
             return Ok(None);
         }

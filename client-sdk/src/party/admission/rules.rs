@@ -10,7 +10,7 @@
 
 use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::fedv;
-use quorate_protocols::internal::{ForestLedger, TreeKind};
+use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{AcceptancePolicy, Manifest};
 use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -254,19 +254,8 @@ fn reject_identifiers(_: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdic
     Ok(refuse_identifiers(&job.workload)?)
 }
 
-fn reject_replaced_trees(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    let Some(kind) = job.workload.tree_kind() else { return Ok(()) };
-    let is_rejected = match kind {
-        TreeKind::SealedExactValues => owner.most_trainings().is_some(),
-        TreeKind::SealedExactSplits => owner.level().is_some(),
-        TreeKind::Exact | TreeKind::Sealed | TreeKind::Private => false,
-    };
-    kind.describe_replaced().filter(|_| is_rejected).map_or(Ok(()), |risk| {
-        refuse(format!(
-            "this party limits its sealed trainings, but {risk}; ask for a new model from upgraded \
-             services, without an edition"
-        ))
-    })
+fn reject_replaced_trees(_: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
+    Ok(job.check_runnable()?)
 }
 
 /// # Security

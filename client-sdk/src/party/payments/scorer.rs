@@ -101,7 +101,7 @@ impl PaymentScorer {
             }
             let title = format!("standing scorer of the forest {:.12}", forest.to_string());
             let scoring = plan_scoring(&title, &manifest, spec.to_scoring(forest));
-            let scoring = JobSpec { collect_seconds: BANK_WAIT_SECONDS, ..scoring };
+            let scoring = JobSpec { round_timeout_seconds: BANK_WAIT_SECONDS, ..scoring };
 
             let queue = Arc::new(QueryQueue::default());
             let (first_job, has_begun) = oneshot::channel();

@@ -67,8 +67,6 @@ const STORED: &str = "vertical-features";
 const SCORES: &str = "vertical-scores";
 /// Kind of the records with the seeds of orders, by job and epoch: of replayable jobs only.
 const ORDERS: &str = "vertical-orders";
-/// Bits of a batch's number among the evaluations of one alignment.
-const BATCH_BITS: u32 = 20;
 
 /// What a vertical job left at a party.
 #[derive(Clone)]

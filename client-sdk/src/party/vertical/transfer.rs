@@ -79,19 +79,15 @@ pub(super) struct TransferRun<'a> {
 }
 
 impl<'a> TransferRun<'a> {
-    /// Looks at an attempt. Returns `None` if the aggregator predates this method.
+    /// Looks at an attempt.
     pub(super) async fn open(
         (party, own): (&'a PartyCore, Participant<'a>),
         plan: &'a TransferPlan,
-    ) -> Result<Option<Self>, PartyError> {
+    ) -> Result<Self, PartyError> {
         let job = own.manifest.hash().into();
         let mut run = Self { party, own, job, plan, uploads: Vec::new(), list: Nonce([0; 16]) };
-        match run.look(0).await {
-            Err(CallError::Refused { status: 404, problem, .. }) if problem.code == "NOT_FOUND" => {
-                Ok(None)
-            }
-            looked => Ok(looked.map(|()| Some(run))?),
-        }
+        run.look(0).await?;
+        Ok(run)
     }
 
     /// Reads the uploads again, once they have changed or so much time has passed.
@@ -108,7 +104,7 @@ impl<'a> TransferRun<'a> {
         Ok(())
     }
 
-    /// Offers this method. Returns whether the aggregator has the offer.
+    /// Offers to take part. Returns whether the aggregator has the offer.
     pub(super) async fn offer(&self) -> Result<bool, PartyError> {
         let step = TransferStep::Offer(self.own.me);
         if self.plan.find(step, &self.uploads)?.is_some() {
@@ -320,10 +316,7 @@ fn list_signed(headers: &[Verified<SubmitHeader>]) -> Vec<Signed<SubmitHeader>> 
     headers.iter().map(|header| header.signed().clone()).collect()
 }
 
-pub(super) async fn load_record(
-    party: &PartyCore,
-    job: &Hex32,
-) -> Result<AnswerRecord, PartyError> {
+async fn load_record(party: &PartyCore, job: &Hex32) -> Result<AnswerRecord, PartyError> {
     let record = party.store.get_record(ANSWERS, &job.to_string()).await?;
     Ok(record.map(|record| decode_own(&record)).transpose()?.unwrap_or_default())
 }
@@ -355,7 +348,7 @@ pub(super) async fn admit_common(
     change_record(party, job, |record| record.admit_common(&plan.epoch, common.root)).await
 }
 
-/// Returns a party's tags, or `None` unless all parties have offered this method. Breaks if the attempt ends meanwhile.
+/// Returns a party's tags, or `None` unless all parties have made their offers. Breaks if the attempt ends meanwhile.
 pub(super) async fn find_tags(
     party: &PartyCore,
     keys: TransferKeys<'_>,
@@ -363,9 +356,7 @@ pub(super) async fn find_tags(
 ) -> Result<ControlFlow<(), Option<PartyTags>>, PartyError> {
     let (job, plan) = (Hex32::from(keys.own.manifest.hash()), keys.plan);
     let mut run = TransferRun::open((party, keys.own), plan).await?;
-    if let Some(run) = &mut run
-        && plan.is_agreed(&run.uploads)?
-    {
+    if plan.is_agreed(&run.uploads)? {
         let list = OwnList::new(Arc::clone(rows), keys.group, &keys.derive_secret());
         run.list = Nonce(list.name());
         let found = match plan.holder.party == party.name {

@@ -87,7 +87,7 @@ impl CheckedEvaluator {
             return Err(MalformedStep);
         }
         let circuit =
-            if shape.nodes == 0 { Circuit::new(3).into() } else { shape.find_checked_circuit() };
+            if shape.nodes == 0 { Circuit::new().into() } else { shape.find_checked_circuit() };
         let gates = (0..circuit.layers.len()).flat_map(|layer| circuit.list_products(layer));
         let gates = gates.map(|(wire, terms)| (terms.len(), circuit.bytes(wire)));
         let masks = |slot: usize, of| secrets[slot].stream(StreamUse::Masks, of, part);

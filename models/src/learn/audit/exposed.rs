@@ -15,14 +15,14 @@ use super::super::model_file::ModelFile;
 use super::super::train::shuffle;
 use super::full::{compare_fits, score_fits};
 use super::{apart, is_marked, plan, train_references};
-use crate::legacy::validation::ValidationRule;
+use crate::encoding::validation::ValidationRule;
 use crate::rows::data::{Dataset, Table};
 use crate::rows::table_read::TableRead;
 
 /// The settings of [`find_exposed_rows`].
 #[derive(Clone, Copy, Debug)]
 pub struct ExposureRequest<'a> {
-    /// Name of the party in the training, which determines the validation rows of weights trained without `format = 2`.
+    /// Name of the party in the training, which determines the validation rows under `ValidationRule::ByPosition`.
     pub party: Option<&'a str>,
     /// Column and value that mark the training rows, as `COLUMN=VALUE`, if the training had no validation rows.
     pub member: Option<&'a str>,

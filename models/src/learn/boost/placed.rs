@@ -229,7 +229,7 @@ pub(super) fn choose_held_out(
     Ok(sizes.into_iter().map(|size| all.by_ref().take(size).collect()).collect())
 }
 
-/// The choice of exact trees without `format = 2`, which draw each of a party's equal rows by itself.
+/// The choice of exact trees with `ValidationRule::ByPosition`, which draw each of a party's equal rows by itself.
 fn draw_equal_rows_apart(spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<bool>, LearnError> {
     let (share, seed) = (f64::from(spec.held_out_permille) / 1000.0, spec.seed.to_le_bytes());
     let blocks = rows.map(|block| {

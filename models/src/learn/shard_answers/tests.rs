@@ -10,12 +10,12 @@ use quorate_protocols::workload::{
 };
 
 use super::*;
+use crate::encoding::validation::seed_validation_by_values;
 use crate::internal::{
     AnswerVisitor, FittedBlocks, RowSelection, ShardRunner, TableSketch, contribute_blocks,
     wrap_shards,
 };
 use crate::learn::learner::{Model, RoundInput};
-use crate::legacy::validation::seed_validation_by_values;
 use crate::rows::data::Dataset;
 use crate::sample_jobs::{counts, exact, texts};
 use crate::table::{OwnColumns, ReadOptions, Table};
@@ -178,7 +178,7 @@ fn a_job_that_does_not_add_up_never_gets_the_sample() {
     let [_, sharded] = read_both();
     let numbered = BoostSpec { held_out_permille: 200, ..BoostSpec::default_for(make_schema()) };
     for (workload, remedy) in
-        [(counts([], "y", 5000), "toArrow"), (Workload::Boost(numbered), "format = 2")]
+        [(counts([], "y", 5000), "toArrow"), (Workload::Boost(numbered), "create it again")]
     {
         let refused = FittedBlocks::of_job(&sharded, &exact(workload), "p").err().unwrap();
         assert!(refused.to_string().contains(remedy), "{refused}");

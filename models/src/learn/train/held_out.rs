@@ -11,7 +11,7 @@ use super::super::LearnError;
 use super::super::held_out::{Bins, choose_by_values};
 use super::features::Design;
 use super::model::{LossFunction, Net, ROW_LOSS, clipped, decode, probabilities};
-use crate::legacy::validation::ValidationRule;
+use crate::encoding::validation::ValidationRule;
 use crate::rows::data::Dataset;
 
 /// Returns the rows that a party trains on and those that it holds out.
@@ -26,7 +26,7 @@ pub fn split(spec: &EvaluatedSpec, party: &str, data: &Dataset) -> (Dataset, Dat
     (data.select(&training), data.select(&held_out))
 }
 
-/// Returns for each row whether a job without `format = 2` holds it out.
+/// Returns for each row whether `ValidationRule::ByPosition` holds it out.
 ///
 /// Held out are the rows with the lowest draws, one for each row from the job's seed and the party's
 /// name: the declared share, rounded down, but at least one of two rows. So there are never more of them

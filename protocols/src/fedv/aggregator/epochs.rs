@@ -286,9 +286,6 @@ impl VerticalAggregatorJob {
         let mut epoch = epoch.clone();
         if epoch.open.align {
             let label = align_label(&epoch.open.hash());
-            if self.transfer.len() < epoch.open.roster.len() {
-                self.transfer.clear();
-            }
             epoch.until_ms = cx.now_ms.saturating_add(self.charter.manifest.deadlines.collect_ms);
             self.phase =
                 VerticalPhase::Aligning(Aligning { epoch, label, headers: BTreeMap::new() });

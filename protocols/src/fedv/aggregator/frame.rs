@@ -2,7 +2,7 @@
 
 use quorate_crypto::sum::Label;
 
-use super::{Intersect, VerticalAggregatorEvent, VerticalAggregatorJob, VerticalAggregatorOutput};
+use super::{CommonTags, VerticalAggregatorEvent, VerticalAggregatorJob, VerticalAggregatorOutput};
 use crate::aggregator::{self, AggregatorMachine};
 use crate::job::{JobPackage, Manifest, Outcome};
 use crate::machine::{Bug, Context};
@@ -18,13 +18,14 @@ impl From<aggregator::JobEvent> for VerticalAggregatorEvent {
             aggregator::JobEvent::Refused { by, refusal, .. } => Self::Refused { by, refusal },
             aggregator::JobEvent::Wake => Self::Wake,
             aggregator::JobEvent::Cancel => Self::Cancel,
+            aggregator::JobEvent::Fail(why) => Self::Fail(why),
         }
     }
 }
 
 impl Role for VerticalAggregatorJob {
     type Event = VerticalAggregatorEvent;
-    type Work = Intersect;
+    type Work = CommonTags;
 
     fn handle(
         self,
@@ -41,7 +42,7 @@ impl Role for VerticalAggregatorJob {
 
 impl AggregatorMachine for VerticalAggregatorJob {
     type Event = VerticalAggregatorEvent;
-    type Work = Intersect;
+    type Work = CommonTags;
 
     fn register(
         cx: &Context<'_>,

@@ -50,17 +50,19 @@ use crate::wire::{Name, Signed, Verified};
 /// Most bytes of one sealed message.
 const MAX_SEALED: usize = 3 << 20;
 
-/// Work outside the machine: find the tags that are in every list, and store them.
+/// Work outside the machine: check the label holder's list of common tags, and store it for the parties.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Intersect {
-    /// The label the lists were submitted under.
+pub struct CommonTags {
+    /// The label under which the list was submitted.
     pub label: Label,
-    /// Every party's list, with the number of tags it announced.
-    pub lists: Vec<(Name, BlobRef)>,
+    /// The label holder.
+    pub holder: Name,
+    /// The list.
+    pub list: BlobRef,
 }
 
 /// An output of this machine.
-pub type VerticalAggregatorOutput = Output<Message, Intersect>;
+pub type VerticalAggregatorOutput = Output<Message, CommonTags>;
 
 /// What the aggregator handles.
 #[derive(Clone, Debug)]
@@ -74,8 +76,8 @@ pub enum VerticalAggregatorEvent {
         /// Its answer.
         refusal: Rejection,
     },
-    /// [`Intersect`] is done: the common tags, or who submitted a list that is none.
-    Intersected {
+    /// [`CommonTags`] is done: the common tags, or who submitted a list that is none.
+    CommonStored {
         /// The label.
         label: Label,
         /// The common tags.
@@ -85,6 +87,8 @@ pub enum VerticalAggregatorEvent {
     Wake,
     /// The operator ends the job.
     Cancel,
+    /// The job is unsafe to continue.
+    Fail(Rejection),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -176,7 +180,7 @@ impl FrozenBatch {
     }
 }
 
-/// An alignment in which the parties submit their tags.
+/// An alignment whose group key is mixed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Aligning {
     epoch: Epoch,
@@ -355,11 +359,12 @@ impl VerticalAggregatorJob {
             VerticalAggregatorEvent::Refused { by, refusal: rejection } => {
                 Ok(next.refused(&by, rejection))
             }
-            VerticalAggregatorEvent::Intersected { label, outcome } => {
+            VerticalAggregatorEvent::CommonStored { label, outcome } => {
                 Ok(next.intersected(cx, label, outcome))
             }
             VerticalAggregatorEvent::Wake => next.wake(cx),
             VerticalAggregatorEvent::Cancel => Ok(next.finish(Outcome::Cancelled)),
+            VerticalAggregatorEvent::Fail(why) => Ok(next.finish(Outcome::Failed(why))),
         };
         Ok(settled(self, next, outcome))
     }
@@ -388,8 +393,8 @@ impl VerticalAggregatorJob {
                 VerticalMessage::Scored(scored) => self.scored(cx, &scored),
                 VerticalMessage::ScoreAsk(_)
                 | VerticalMessage::Leaves(_)
-                | VerticalMessage::Evaluate(_)
-                | VerticalMessage::Evaluated { .. } => Err(Rejection::new(
+                | VerticalMessage::Unused3
+                | VerticalMessage::Unused4 => Err(Rejection::new(
                     Code::WrongState,
                     "an aggregator does not accept this message",
                 )),

@@ -7,7 +7,7 @@ use quorate_crypto::psi::transfer::count_query_bytes;
 use quorate_crypto::sum::Label;
 
 use super::{
-    Intersect, OpenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalMember,
+    CommonTags, OpenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalMember,
     VerticalPhase, VerticalStatus,
 };
 use crate::fedv::messages::{VerticalMessage, VerticalPartyView};
@@ -16,7 +16,9 @@ use crate::job::JobPhase;
 use crate::job::RosterEntry;
 use crate::machine::{Output, Peer};
 use crate::wire::Name;
+use crate::wire::Verified;
 use crate::wire::message::Message;
+use crate::wire::submission::SubmitHeader;
 
 impl VerticalAggregatorJob {
     /// The labels whose ciphertexts are needed: the open batch's or alignment's, and that of stored features.
@@ -209,9 +211,14 @@ impl VerticalAggregatorJob {
                 scores.chain(products).collect()
             }
             VerticalPhase::Aligning(aligning) if self.list_owing(aligning).is_empty() => {
-                let lists = aligning.headers.values();
-                let lists = lists.map(|header| (header.party.clone(), header.ciphertext));
-                vec![Output::Work(Intersect { label: aligning.label, lists: lists.collect() })]
+                let store = |header: &Verified<SubmitHeader>| {
+                    Output::Work(CommonTags {
+                        label: aligning.label,
+                        holder: header.party.clone(),
+                        list: header.ciphertext,
+                    })
+                };
+                aligning.headers.values().map(store).collect()
             }
             _ => Vec::new(),
         }

@@ -2,12 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_crypto::psi::TAG_BYTES;
-
-use super::{
-    Aligning, FrozenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalPhase,
-    in_roster,
-};
+use super::{FrozenBatch, VerticalAggregatorJob, VerticalAggregatorOutput, VerticalPhase};
 use crate::checks::{Check, holds};
 use crate::fedv::messages::{BatchFields, BatchFreeze};
 use crate::fedv::{check_features, check_header, passive, spec};
@@ -34,11 +29,6 @@ impl VerticalAggregatorJob {
         }
         if let Some(verdict) = self.admit_transfer(header) {
             return verdict;
-        }
-        if let VerticalPhase::Aligning(aligning) = &self.phase
-            && self.transfer.is_empty()
-        {
-            return self.admit_tags(aligning, header);
         }
         let (batch, open) = match &self.phase {
             VerticalPhase::Collecting(batch) => (batch, true),
@@ -84,32 +74,6 @@ impl VerticalAggregatorJob {
         }
     }
 
-    pub(super) fn admit_tags(
-        &self,
-        aligning: &Aligning,
-        header: &Signed<SubmitHeader>,
-    ) -> Result<Verified<SubmitHeader>, Rejection> {
-        let claimed = header.peek()?;
-        in_roster(&aligning.epoch.open.roster, &claimed.party)?;
-        let header = header.verify(&self.sender(&claimed.party)?)?;
-        if header.label != aligning.label || header.manifest != self.charter.hash {
-            return Err(Rejection::new(Code::WrongLabel, "the submission is for another label"));
-        }
-        let announced = aligning.epoch.commits.get(&header.party).map_or(0, |c| c.identifiers);
-        let expected = u64::from(announced).saturating_mul(TAG_BYTES as u64);
-        if header.ciphertext.len != expected {
-            let why = format!("{} bytes of tags, {expected} announced", header.ciphertext.len);
-            return Err(Rejection::new(Code::WrongLength, why)
-                .blaming(Culprit::Party(header.party.clone())));
-        }
-        match aligning.headers.get(&header.party) {
-            Some(stored) if stored.signed() != header.signed() => {
-                Err(Rejection::new(Code::Duplicate, "this party submitted other tags before"))
-            }
-            _ => Ok(header),
-        }
-    }
-
     pub(super) fn submit(
         &mut self,
         cx: &Context<'_>,
@@ -135,11 +99,6 @@ impl VerticalAggregatorJob {
         if self.list_transfer_labels().contains(&header.label) {
             self.take_transfer(cx.now_ms, header);
             outputs.extend(self.requests().into_iter().filter(|_| self.aligned.is_none()));
-            return Ok(outputs);
-        }
-        if let VerticalPhase::Aligning(aligning) = &mut self.phase {
-            aligning.headers.insert(header.party.clone(), header);
-            outputs.extend(self.requests());
             return Ok(outputs);
         }
         let known = match &self.phase {

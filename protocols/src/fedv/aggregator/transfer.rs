@@ -1,5 +1,4 @@
-//! Passes on the uploads of an alignment by oblivious transfer, which runs if every party has offered it before the group key is
-//! mixed.
+//! Passes on the uploads of the alignment by oblivious transfer.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +18,13 @@ impl VerticalAggregatorJob {
         self.transfer.iter().map(|header| header.signed().clone()).collect()
     }
 
-    /// Returns the plan of the attempt that takes offers, or that runs by this method.
+    /// Returns whether an earlier release has left the job in the middle of its alignment through the authorities.
+    #[must_use]
+    pub fn aligns_through_authorities(&self) -> bool {
+        matches!(self.phase, VerticalPhase::Aligning(_)) && self.transfer.is_empty()
+    }
+
+    /// Returns the plan of the attempt that takes offers, or that runs.
     fn plan_transfer(&self) -> Option<TransferPlan> {
         let Epoch { open, commits, .. } = match (&self.phase, &self.aligned) {
             (VerticalPhase::Mixing(epoch), None) => epoch,
@@ -47,7 +52,7 @@ impl VerticalAggregatorJob {
         labels
     }
 
-    /// Returns the verdict on a header that claims to be a step of this method, and `None` for any other.
+    /// Returns the verdict on a header that claims to be a step of the alignment, and `None` for any other.
     pub(super) fn admit_transfer(
         &self,
         header: &Signed<SubmitHeader>,
@@ -88,11 +93,10 @@ impl VerticalAggregatorJob {
         self.transfer.push(header);
     }
 
-    /// Returns the parties that an alignment waits for, by either method.
+    /// Returns the parties that an alignment waits for.
     pub(super) fn list_owing(&self, aligning: &Aligning) -> Vec<Name> {
         let Some(plan) = self.plan_transfer() else {
-            let parties = aligning.epoch.open.roster.iter().map(|entry| entry.party.clone());
-            return parties.filter(|party| !aligning.headers.contains_key(party)).collect();
+            return aligning.epoch.open.roster.iter().map(|entry| entry.party.clone()).collect();
         };
         let owing = plan.list_stages().map(|steps| {
             let places = steps.into_iter().map(|step| plan.locate(step));

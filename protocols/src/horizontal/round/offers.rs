@@ -1,4 +1,4 @@
-//! Keeps what parties offer beside their joins: [salted model hashes](super::salt) and [tags](super::totals).
+//! Keeps a job's [salt](super::salt), and the keys for [tags](super::totals) that parties name beside their joins.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,19 +14,10 @@ use crate::wire::{Name, Signed, decode_first, decode_own, encode};
 /// Kind of the aggregator's record with a job's [`JoinOffers`].
 pub(super) const JOIN_OFFERS: &str = "model-salt";
 
-/// What a party says beside its join. Parties of earlier versions say nothing.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct JoinOffer {
-    /// Whether it accepts salted model hashes.
-    pub accepts_salt: bool,
-    /// The id of its key for [tags](super::totals).
-    pub tag_key: Option<Hash>,
-}
-
-/// The aggregator's salt, and the parties' offers. It is stored beside the machine, which earlier versions can thus read.
+/// The aggregator's salt, and the parties' offers. It is stored beside the machine.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct JoinOffers {
-    /// The parties that accept the salt.
+    /// Unused, but stored.
     salted: BTreeSet<Name>,
     salt: Option<Hash>,
     tag_keys: BTreeMap<Name, Hash>,
@@ -38,16 +29,12 @@ pub(super) struct JoinOffers {
 }
 
 impl JoinOffers {
-    pub(super) fn note_party(&mut self, party: &Name, offer: JoinOffer) {
-        self.is_unsaved |= match offer.accepts_salt {
-            true => self.salted.insert(party.clone()),
-            false => self.salted.remove(party),
-        };
-        let before = match offer.tag_key {
+    pub(super) fn note_party(&mut self, party: &Name, tag_key: Option<Hash>) {
+        let before = match tag_key {
             Some(key) => self.tag_keys.insert(party.clone(), key),
             None => self.tag_keys.remove(party),
         };
-        self.is_unsaved |= before != offer.tag_key;
+        self.is_unsaved |= before != tag_key;
     }
 
     /// Returns the id of the key for tags, if all these parties have the same.
@@ -59,12 +46,12 @@ impl JoinOffers {
 
     pub(super) fn note_first_result(&mut self, first: &Signed<ResultRecord>) {
         self.salt = Some(derive_salt(first));
-        self.is_unsaved |= !self.salted.is_empty();
+        self.is_unsaved = true;
     }
 
-    /// Returns the salt if all these parties accept it.
-    pub(super) fn salt_for<'a>(&self, mut parties: impl Iterator<Item = &'a Name>) -> Option<Hash> {
-        self.salt.filter(|_| parties.all(|party| self.salted.contains(party)))
+    /// Returns the salt, unless the job has no result, or an earlier release has opened the first without keeping it.
+    pub(super) const fn salt(&self) -> Option<Hash> {
+        self.salt
     }
 
     /// Returns the salts that a label can have.

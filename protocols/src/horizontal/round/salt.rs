@@ -5,7 +5,7 @@
 //! receive only a hash that covers it, and cannot compute it however little entropy the sum has. The chain of results fixes the
 //! salt, so equal models still have equal hashes (A10).
 //!
-//! Parties accept the plain hash too, because the aggregator needs it while a party of an earlier version takes part. The
+//! Parties accept the plain hash too, because a job that an earlier release has begun may have no salt. The
 //! aggregator knows the model, so this choice gives it nothing to pass on.
 
 use quorate_crypto::merkle::{Hash, hash_parts};

@@ -37,9 +37,6 @@ pub(super) const TAG_KEY_ID: &str = "tag-key-id";
 /// The first byte of a response that has the tags of its results before the view. No view begins with it.
 pub const TAGS_FIRST: u8 = 0;
 
-/// The query with which an aggregator that can tag asks for a job's approval. Earlier authorities ignore it.
-pub const CAN_TAG: &str = "tags=true";
-
 #[doc(hidden)]
 impl Manifest {
     /// Returns whether the parties can verify this job's results. Sealed trees of edition 5 open no sum, and other protocols have
@@ -101,7 +98,7 @@ pub struct TagKeyShare {
     /// The share's hash, which shows the party that it has decrypted with the right key.
     pub commitment: Hash,
     pub covered: [u8; 32],
-    /// Whether this authority knows that the aggregator and every possible party of the job can tag.
+    /// Whether every round of the job has a tag. Only jobs that an earlier release has approved may lack one.
     pub requires_tags: bool,
 }
 postcard_body!(TagKeyShare, "quorate/tag-key-share/1");

@@ -13,14 +13,13 @@ use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest};
 use crate::model::ModelState;
 use crate::rejection::{Code, Rejection};
-use crate::wire::{Signed, decode_first, decode_own, encode};
+use crate::wire::{Signed, decode_own, encode};
 
 /// The sum of a round's uploads less all keys. The sums of the nodes still carry the searcher's pads.
 pub struct MaskedSum {
     pub(super) layout: SealedRound,
     pub(super) plan: SearchPlan,
     pub(super) words: Zeroizing<Vec<u64>>,
-    is_checked: bool,
     /// The searcher and the dealer.
     pub(super) peers: [AuthorityKey; 2],
     pub(super) deviation: Deviation,
@@ -37,19 +36,18 @@ impl MaskedSum {
         state: &ModelState,
     ) -> Result<Self, Rejection> {
         let layout = SealedRound::of(manifest, round, submitted)?;
-        let (plan, is_checked) = (layout.plan(manifest, state)?, manifest.is_checked());
+        let plan = layout.plan(manifest, state)?;
         if plan.hints.len() > layout.shape.nodes {
             return Err(Rejection::new(
                 Code::CheckSlot,
                 "the uploads leave out nodes that can hold rows",
             ));
         }
-        let words = layout.sealed.end + layout.open + if is_checked { TAG_WORDS } else { 0 };
+        let words = layout.sealed.end + layout.open + TAG_WORDS;
         Ok(Self {
             words: Zeroizing::new(vec![0; words]),
             layout,
             plan,
-            is_checked,
             peers: manifest.search_authorities().ok_or_else(|| malformed("the job"))?.clone(),
             deviation: Deviation::of(Server::Aggregator, manifest),
         })
@@ -79,27 +77,18 @@ impl MaskedSum {
         self.words.get(self.layout.sealed.clone()).unwrap_or_default()
     }
 
-    /// Checks the sum once all uploads and keys are in it, and returns whether the round needs a search.
+    /// Checks the sum once all uploads and keys are in it.
     ///
     /// # Errors
     /// [`Code::CheckSlot`] after a wrong pad, key or label.
-    pub fn check(&self) -> Result<bool, Rejection> {
+    pub fn check(&self) -> Result<(), Rejection> {
         if !holds(Check::CheckSlot, self.words.iter().take(HEAD - 1).all(|slot| *slot == 0)) {
             return Err(Rejection::new(
                 Code::CheckSlot,
                 "a check slot of the opened sum is not zero",
             ));
         }
-        Ok(self.is_checked || !self.plan.hints.is_empty())
-    }
-
-    /// Returns the result of a round of edition 5, given the word of each node.
-    #[must_use]
-    pub fn result(&self, decisions: &[u64]) -> Vec<u8> {
-        let rows = self.words.get(HEAD - 1).filter(|_| self.layout.opens_rows);
-        let open = self.words.iter().skip(self.layout.sealed.end).filter(|_| self.plan.has_counts);
-        let decisions = decisions.get(..self.plan.hints.len()).unwrap_or(decisions);
-        self.layout.write_result(decisions, &Vec::from_iter(rows.into_iter().chain(open).copied()))
+        Ok(())
     }
 
     /// Returns the request for the searcher's halves of a run.
@@ -112,14 +101,11 @@ impl MaskedSum {
     /// Returns the round's result, given the searcher's answer to that request.
     ///
     /// # Errors
-    /// [`Code::CheckFailed`] for a false opening, or in edition 5 [`Code::Malformed`] for one of another length.
+    /// [`Code::CheckFailed`] for a false opening.
     pub fn finish(&self, halves: &AggregatorHalves, answer: &[u8]) -> Result<Vec<u8>, Rejection> {
-        if let Some(pending) = &halves.checked {
-            let mut result = pending.finish(&self.layout, answer)?;
-            self.deviation.alter(Sent::Result, &mut result);
-            return Ok(result);
-        }
-        Ok(self.result(&halves.combine(answer)?))
+        let mut result = halves.pending.finish(&self.layout, answer)?;
+        self.deviation.alter(Sent::Result, &mut result);
+        Ok(result)
     }
 }
 
@@ -145,31 +131,18 @@ pub enum RunProgress {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AggregatorHalves {
     pub run: Hash,
-    pub(super) words: Vec<u64>,
-    pub(super) checked: Option<Box<PendingResult>>,
+    pending: Box<PendingResult>,
 }
 
 impl AggregatorHalves {
     pub(super) fn of_checked(run: Hash, pending: PendingResult) -> Self {
-        Self { run, words: Vec::new(), checked: Some(Box::new(pending)) }
+        Self { run, pending: Box::new(pending) }
     }
 
-    /// Returns the word of each node of edition 5, given the searcher's halves.
-    ///
-    /// # Errors
-    /// [`Code::Malformed`] for an answer of another length.
-    pub fn combine(&self, answer: &[u8]) -> Result<Vec<u64>, Rejection> {
-        if answer.len() != 8 * self.words.len() {
-            return Err(malformed("the opening"));
-        }
-        Ok(self.words.iter().zip(read_words(answer)).map(|(own, other)| own ^ other).collect())
-    }
-
-    /// Returns the bytes to store. Those of a checked run continue those of edition 5.
+    /// Returns the bytes to store. The empty list is where edition 5 had its words.
     #[must_use]
     pub fn to_record(&self) -> Vec<u8> {
-        [encode(&(self.run, &self.words)), self.checked.as_ref().map(encode).unwrap_or_default()]
-            .concat()
+        encode(&(self.run, Vec::<u64>::new(), &self.pending))
     }
 
     /// Reads a stored record.
@@ -177,14 +150,14 @@ impl AggregatorHalves {
     /// # Errors
     /// [`Code::Malformed`].
     pub fn from_record(record: &[u8]) -> Result<Self, Rejection> {
-        let ((run, words), rest) = decode_first(record)?;
-        Ok(Self { run, words, checked: (!rest.is_empty()).then(|| decode_own(rest)).transpose()? })
+        let (run, _, pending): (_, Vec<u64>, _) = decode_own(record)?;
+        Ok(Self { run, pending })
     }
 
     /// Returns the word of each node of a checked run, if `seed` is the one that the searcher withholds.
     #[cfg(feature = "testkit")]
     #[must_use]
     pub fn try_seed(&self, seed: [u8; 32]) -> Option<Vec<u64>> {
-        Some(self.checked.as_ref()?.unmask(seed)?.0)
+        Some(self.pending.unmask(seed)?.0)
     }
 }

@@ -1,8 +1,7 @@
-//! Implements the authorities' side of sealed trees: their keys, the checks of a new run, and the dealer of edition 5.
+//! Implements the authorities' side of sealed trees: their keys, and the checks of a new run.
 
 use core::ops::Range;
 
-use quorate_crypto::dp::{DiscreteGaussian, Ratio};
 use quorate_crypto::fe::KEY;
 use quorate_crypto::kem::KemSecret;
 use quorate_crypto::keys::{ExchangeKey, Identity};
@@ -51,35 +50,9 @@ pub(super) fn sum_pads(
     Ok(Zeroizing::new(read_words(pads.expose()).collect()))
 }
 
-/// Returns a function that adds an authority's noise for one `purpose` to a word. The noise follows from the label, because a repeated
-/// request must get the same bytes.
-fn prepare_noise(
-    (identity, label): (&Identity, Label),
-    purpose: &'static str,
-    variance: f64,
-) -> Result<impl FnMut(&mut u64) + use<>, Rejection> {
-    let noise = Ratio::above(variance, 0).and_then(DiscreteGaussian::new);
-    let noise = noise.map_err(|error| Rejection::new(Code::BadManifest, error.to_string()))?;
-    let mut rng = ChaCha20Rng::from_seed(*identity.derive_seed(purpose, &label.0).expose());
-    Ok(move |word: &mut u64| *word = word.wrapping_add_signed(noise.sample(&mut rng)))
-}
-
-/// Adds an authority's noise to its `pad` of the first sealed word, if that is a change of the validation loss.
-pub(super) fn blur_loss(
-    round: &SealedRound,
-    source: (&Identity, Label),
-    pad: Option<&mut u64>,
-) -> Result<(), Rejection> {
-    if let Some((variance, pad)) = round.loss_variance.zip(pad) {
-        prepare_noise(source, "quorate/sealed-loss-noise/1", variance)?(pad);
-    }
-    Ok(())
-}
-
 /// Returns an authority's functional key for a released set of sealed trees.
 ///
-/// The searcher leaves out the sums of the nodes. In edition 5, it and the dealer each add noise to the pads of the open words, so
-/// neither can remove all of it. In checked trees it releases only the check slots, and no key has noise.
+/// The searcher releases only the check slots.
 ///
 /// # Errors
 /// [`Code::KeysRetired`] if the authority has other keys than the manifest.
@@ -88,44 +61,28 @@ pub fn make_key(
     set: &ComputeKey,
     me: (&Name, &Identity),
 ) -> Result<Vec<u8>, Rejection> {
+    // The uploads of edition 5 have another layout, and their open words no noise.
+    if !manifest.is_checked() {
+        manifest.check_runnable()?;
+    }
     let round = SealedRound::of(manifest, set.round, set.submitted_bytes())?;
-    let (sealed, keeps_pads) = (round.sealed.clone(), manifest.keeps_pads(me.0));
-    if manifest.is_checked() {
-        let words = if keeps_pads { HEAD - 1 } else { sealed.end + round.open + TAG_WORDS };
-        let mut key = write_words(&sum_pads((manifest, set), me, 0..words)?);
-        let server = if keeps_pads { Server::Searcher } else { Server::Dealer };
-        Deviation::of(server, manifest).alter(Sent::Key, &mut key);
-        return Ok(key);
-    }
-    let mut head = sum_pads((manifest, set), me, 0..if keeps_pads { HEAD } else { sealed.end })?;
-    let mut open = sum_pads((manifest, set), me, sealed.end..sealed.end + round.open)?;
-    if manifest.search_authorities().is_some_and(|both| both.iter().any(|own| own.name == *me.0)) {
-        let source = (me.1, set.label);
-        blur_loss(&round, source, head.get_mut(HEAD))?;
-        let mut add_noise = prepare_noise(source, "quorate/sealed-noise/1", round.variance as f64)?;
-        open.iter_mut().for_each(&mut add_noise);
-        match head.get_mut(HEAD - 1) {
-            Some(rows) if round.opens_rows => add_noise(rows),
-            Some(rows) if keeps_pads => *rows = 0,
-            _ => {}
-        }
-    }
-    Ok([write_words(&head), write_words(&open)].concat())
+    let keeps_pads = manifest.keeps_pads(me.0);
+    let words = if keeps_pads { HEAD - 1 } else { round.sealed.end + round.open + TAG_WORDS };
+    let mut key = write_words(&sum_pads((manifest, set), me, 0..words)?);
+    let server = if keeps_pads { Server::Searcher } else { Server::Dealer };
+    Deviation::of(server, manifest).alter(Sent::Key, &mut key);
+    Ok(key)
 }
 
-/// Returns the searcher and the dealer, if `identity` is the one at `place`, and if the job's trees are checked as the request is.
+/// Returns the searcher and the dealer, if `identity` is the one at `place`, and if the job's trees are checked.
 pub(super) fn check_place<'a>(
     manifest: &'a Manifest,
     (place, identity): (usize, &Identity),
-    is_checked: bool,
 ) -> Result<&'a [AuthorityKey; 2], Rejection> {
     let is_own = |both: &&[AuthorityKey; 2]| {
         both.get(place).is_some_and(|own| own.exchange == identity.exchange_key())
     };
-    let both = manifest
-        .search_authorities()
-        .filter(is_own)
-        .filter(|_| manifest.is_checked() == is_checked);
+    let both = manifest.search_authorities().filter(is_own).filter(|_| manifest.is_checked());
     both.ok_or_else(|| {
         Rejection::new(
             Code::WrongState,

@@ -2,8 +2,7 @@
 //!
 //! The rounds are those of [`round`](crate::round), but the first authority, the *searcher*, keeps its pads of the nodes' sums. The
 //! aggregator thus holds each sum plus a pad, and the two [search](quorate_crypto::search) for the best splits with the help of the
-//! second authority, the *dealer*. From edition 6 on, the servers [check](checked) each other. In edition 5, a cheating one can
-//! choose what the opened bits say.
+//! second authority, the *dealer*. The servers [check](checked) each other.
 //!
 //! Only Quorate's own crates may use this module; it can change in any release.
 
@@ -15,7 +14,6 @@ mod private;
 mod request;
 mod round;
 mod searcher;
-mod unchecked;
 
 pub use aggregator::{AggregatorHalves, MaskedSum, RunProgress, SearchRun};
 pub use authority::{OpenedSearch, make_key};
@@ -24,7 +22,6 @@ pub use messages::OpenRun;
 pub use request::SearchRequest;
 pub use round::{SealedRound, read_result};
 pub use searcher::SearcherRun;
-pub use unchecked::{AggregatorStart, Begin, deal};
 
 pub use crate::workload::boost::blur::{REACH_WEIGHT, find_reach_cell};
 pub use crate::workload::boost::candidates::{Candidate, Side, draw_candidates, draw_sides};
@@ -42,7 +39,7 @@ use crate::policy::MOST_EPSILON;
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
 
-/// Number of this protocol in manifests.
+/// The protocol in the manifests of edition 5, whose servers did not check each other. Its jobs no longer run.
 pub const PROTOCOL_ID: u16 = 7;
 
 /// The security properties of sealed trees.

@@ -5,16 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use super::checked::{CheckRequest, CheckedBegin, FailedCheck, PartRequest};
 use super::messages::OpenRun;
-use super::unchecked::Begin;
 use crate::wire::Signed;
 
 /// A request of the aggregator. The answers are bytes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SearchRequest {
-    /// To the searcher, which answers with its nonce: a fresh X-Wing ciphertext for the dealer.
-    Begin(Signed<Begin>),
-    /// To the dealer, which answers with the encrypted dealing of a part.
-    Deal { begin: Signed<Begin>, nonce: Vec<u8>, part: u32 },
     /// To the searcher, which answers with its encrypted step. The numbers continue from part to part.
     Step {
         run: Hash,
@@ -22,11 +17,11 @@ pub enum SearchRequest {
         #[serde(with = "serde_bytes")]
         sealed: Vec<u8>,
     },
-    /// To the searcher, which answers with one word for each node, or with the opening of checked trees.
+    /// To the searcher, which answers with its opening.
     Open(Signed<OpenRun>),
     /// To either authority, which answers with the signed encapsulation key of the job's epoch.
     Key,
-    /// To the searcher of checked trees, which answers with its signed nonce and its introduction.
+    /// To the searcher, which answers with its signed nonce and its introduction.
     BeginChecked(Signed<CheckedBegin>),
     /// To the dealer, which answers with the encrypted dealing of a part.
     DealChecked(PartRequest),
@@ -40,6 +35,6 @@ impl SearchRequest {
     /// Returns whether a run sends this request to the dealer, and not to the searcher.
     #[must_use]
     pub const fn is_for_dealer(&self) -> bool {
-        matches!(self, Self::Deal { .. } | Self::DealChecked(_) | Self::Check(_))
+        matches!(self, Self::DealChecked(_) | Self::Check(_))
     }
 }

@@ -3,10 +3,10 @@
 //! | vector | words |
 //! |---|---|
 //! | upload | check slots, rows, the sums of each node, open words, tags |
-//! | searcher's key | check slots; in edition 5 also rows and open words |
+//! | searcher's key | check slots |
 //! | result | check slots, rows, one word for each node, open words, certificate |
 //!
-//! Only checked trees have tags and a certificate.
+//! The stored results of edition 5 have no certificate.
 //!
 //! # Security
 //! The positions follow from the manifest, the round and the length in the parties' signed headers. The aggregator chooses none.
@@ -191,8 +191,7 @@ impl Manifest {
             return Ok(0);
         }
         match self.keeps_pads(authority) {
-            true if self.is_checked() => Ok(8 * CHECK_SLOTS),
-            true => Ok(8 * (HEAD + SealedRound::of(self, round, len)?.open) as u64),
+            true => Ok(8 * CHECK_SLOTS),
             false => self.key_bytes(round, len),
         }
     }

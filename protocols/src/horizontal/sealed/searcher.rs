@@ -8,27 +8,21 @@ use rand_core::CryptoRng;
 use super::authority::{OpenedSearch, check_unopened};
 use super::checked::{CheckedBegin, CheckedSearcher};
 use super::messages::{OpenRun, malformed};
-use super::unchecked::{Begin, UncheckedSearcher};
 use crate::checks::{Check, holds};
 use crate::job::Manifest;
 use crate::rejection::{Code, Rejection};
 use crate::round::authority::AuthorityJob;
 use crate::wire::Signed;
 
-enum Searcher {
-    Unchecked(Box<UncheckedSearcher>),
-    Checked(Box<CheckedSearcher>),
-}
-
 /// A run at the searcher. It lives in memory only, so that no restart can use its masks again.
 pub struct SearcherRun {
-    searcher: Searcher,
+    searcher: Box<CheckedSearcher>,
     /// The number of the last step, its request and its answer.
     last: Option<(u32, Vec<u8>, Vec<u8>)>,
 }
 
 impl SearcherRun {
-    /// Begins a run of edition 5, which replaces any earlier run of the job. Returns it with its nonce.
+    /// Begins a run, which replaces any earlier run of the job. Returns it with its nonce.
     ///
     /// # Errors
     /// A rejection unless the aggregator has signed a request that fits the newest released round, and [`Code::Released`] if a run
@@ -36,33 +30,16 @@ impl SearcherRun {
     pub fn begin(
         state: (&AuthorityJob, Option<&OpenedSearch>),
         identity: &Identity,
-        begin: &Signed<Begin>,
-        rng: &mut dyn CryptoRng,
-    ) -> Result<(Self, Vec<u8>), Rejection> {
-        let (searcher, nonce) = UncheckedSearcher::begin(state, identity, begin, rng)?;
-        Ok((Self { searcher: Searcher::Unchecked(Box::new(searcher)), last: None }, nonce))
-    }
-
-    /// As [`Self::begin`], for checked trees.
-    ///
-    /// # Errors
-    /// As [`Self::begin`].
-    pub fn begin_checked(
-        state: (&AuthorityJob, Option<&OpenedSearch>),
-        identity: &Identity,
         begin: &Signed<CheckedBegin>,
         rng: &mut dyn CryptoRng,
     ) -> Result<(Self, Vec<u8>), Rejection> {
-        let (own, answer) = CheckedSearcher::begin(state, identity, begin, rng)?;
-        Ok((Self { searcher: Searcher::Checked(Box::new(own)), last: None }, answer))
+        let (searcher, nonce) = CheckedSearcher::begin(state, identity, begin, rng)?;
+        Ok((Self { searcher: Box::new(searcher), last: None }, nonce))
     }
 
     /// Returns the round, the run, and the secret that encrypts its steps.
     fn describe(&self) -> (u32, Hash, &RunSecret) {
-        match &self.searcher {
-            Searcher::Unchecked(own) => own.describe(),
-            Searcher::Checked(own) => own.describe(),
-        }
+        self.searcher.describe()
     }
 
     /// Returns the name of the run.
@@ -92,12 +69,7 @@ impl SearcherRun {
         }
         let request = self.describe().2.open(SecretUse::Request, number, &sealed);
         let request = request.filter(|own| !own.is_empty()).ok_or_else(|| malformed("the step"))?;
-        let answer = match &mut self.searcher {
-            Searcher::Unchecked(own) => {
-                own.answer(&request).ok_or_else(|| malformed("the step"))?
-            }
-            Searcher::Checked(own) => own.answer(&request)?,
-        };
+        let answer = self.searcher.answer(&request)?;
         let answer = self.describe().2.seal(SecretUse::Answer, number, answer);
         self.last = Some((number, sealed, answer.clone()));
         Ok((self, answer))
@@ -114,10 +86,7 @@ impl SearcherRun {
     ) -> Result<OpenedSearch, Rejection> {
         let (round, run, _) = self.describe();
         check_unopened(opened, round)?;
-        let halves = match self.searcher {
-            Searcher::Checked(own) => own.open(identity)?,
-            Searcher::Unchecked(own) => own.open()?,
-        };
+        let halves = self.searcher.open(identity)?;
         Ok(OpenedSearch { round, run, halves })
     }
 }

@@ -60,11 +60,10 @@ sketches of every column, from which all parties derive the same bins. Each furt
 derivatives for one level of every growing tree. Without noise, both usually share one word. The model file also holds the trees
 in XGBoost's format, under the key `xgboost`.
 
-New trees begin while earlier trees still grow. Their gradients use the levels that the earlier trees have reached. With
-`edition = 4`, four trees begin in every round, and 100 trees of depth 6 take 32 rounds. With `edition = 3`, one tree
-begins in every round, and they take 107 rounds. With `edition = 2`, each tree waits until the previous one is complete,
-as in XGBoost, and they take 602 rounds. The manual explains [which edition a job
-uses](upgrading.md#editions-of-boosted-trees).
+New trees begin while earlier trees still grow. Their gradients use the levels that the earlier trees have reached. Usually,
+four trees begin in every round, and 100 trees of depth 6 take 32 rounds. If one tree begins in every round, they take 107 rounds. If
+each tree waits until the previous one is complete, as in XGBoost, they take 602. The job's size and `learning_rate`
+[decide](spec/sealed.md#editions).
 
 Every class has the same influence on the bins. With two classes, 32 of 64 bins lie where the rare class lies. A value
 that many rows share gets its own bin.
@@ -111,12 +110,11 @@ pub struct BoostSpec {
     #[serde(default)]
     pub real: Option<RealTarget>,
     /// Number of trees. With more than two classes, each class gets this many. Default: usually 200
-    /// ([details](training.md#settings)); in format 1, `100`. Limits: `trees` x rounds per tree
+    /// ([details](training.md#settings)). Limits: `trees` x rounds per tree
     /// must be below 100,000.
     #[serde(default = "defaults::trees")]
     pub trees: u32,
-    /// Number of levels of splits. Default: usually 4 ([details](training.md#settings)); in format
-    /// 1, `6`. Limits: 1 to 12.
+    /// Number of levels of splits. Default: usually 4 ([details](training.md#settings)). Limits: 1 to 12.
     #[serde(default = "defaults::depth")]
     pub depth: u32,
     /// How nodes are split. `best` takes one round per level. `random` draws all splits from `seed`, so a tree takes
@@ -135,11 +133,10 @@ pub struct BoostSpec {
     #[serde(default = "defaults::learning_rate")]
     pub learning_rate: f64,
     /// Weight of the penalty (half the square of a leaf) that is added to the loss. Default:
-    /// usually 10 ([details](training.md#settings)); in format 1, `5.0`. Limits: 0 to 10^6.
+    /// usually 10 ([details](training.md#settings)). Limits: 0 to 10^6.
     #[serde(default = "defaults::l2")]
     pub l2: f64,
-    /// Minimum gain of a split. Default: usually 1 ([details](training.md#settings)); in format 1,
-    /// `0.0`. Limits: 0 to 10^6.
+    /// Minimum gain of a split. Default: usually 1 ([details](training.md#settings)). Limits: 0 to 10^6.
     #[serde(default)]
     pub gamma: f64,
     /// Minimum number of rows in a bin, over all parties. In sealed trees, it also sets the least sum of
@@ -148,11 +145,11 @@ pub struct BoostSpec {
     #[serde(default = "defaults::min_rows")]
     pub min_rows: u32,
     /// Fraction of the rows that each tree uses, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
-    #[serde(default = "defaults::one", alias = "subsample")]
+    #[serde(default = "defaults::one")]
     pub row_share: f64,
     /// Fraction of the columns that each tree may split, drawn from `seed`. Default: usually 1
-    /// ([details](training.md#settings)); in format 1, `1.0`. Limits: 0.01 to 1.
-    #[serde(default = "defaults::one", alias = "colsample")]
+    /// ([details](training.md#settings)). Limits: 0.01 to 1.
+    #[serde(default = "defaults::one")]
     pub column_share: f64,
     /// The general key `validation_fraction` in thousandths. With 0, all rows are used for training. Default: `0`.
     /// Limits: 0 to 500.
@@ -162,16 +159,15 @@ pub struct BoostSpec {
     /// The best trees are kept. With 0, there is no early stopping. Default: `0`. Limits: requires `validation_fraction`.
     #[serde(default)]
     pub patience: u32,
-    /// Maximum number of rows of one party. Default: `1048576`; with `format = 2` and no noise, 2^32 for all
-    /// parties together. Limits: 1,000 to 2^40.
+    /// Maximum number of rows of one party. Default: 2^32 for all parties together, or 1,048,576 for exact trees with noise or
+    /// with another scheme or modulus. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// [Version of the rules](upgrading.md#editions-of-boosted-trees) for bins, leaves and the
-    /// order of growth. Existing jobs and models keep their version. Default: 8 for sealed trees, 7
-    /// for private trees, otherwise 2 to 4. Set 9 for private rules, which `--epsilon` and Python choose.
+    /// [Version of the rules](spec/sealed.md#editions) for bins, leaves and the order of growth. Default: 8 for sealed trees, 9 for
+    /// private ones or 7 if they are deeper than 6, otherwise 2 to 4. Limits: 2 to 4, or 7 to 9.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first

@@ -4,7 +4,7 @@
 use super::BoostSpec;
 use super::kind::TreeKind;
 
-/// The rules of the first released trees.
+/// The rules of the first trees, which only stored jobs and models have.
 pub(crate) const FIRST_EDITION: u8 = 1;
 /// The latest rules under which trees grow one after another.
 pub const SEQUENTIAL_EDITION: u8 = 2;
@@ -22,6 +22,8 @@ pub const PRIVATE_EDITION: u8 = 7;
 pub const NOISY_SUMS_EDITION: u8 = 8;
 /// The rules of private trees that are chains of conditions, and grow side by side.
 pub const RULES_EDITION: u8 = 9;
+/// The editions that no new job may have. Their stored jobs and models still open.
+pub const RETIRED_EDITIONS: [u8; 3] = [FIRST_EDITION, SEALED_EDITION, BLURRED_EDITION];
 /// The highest edition that this version knows.
 pub const LAST_EDITION: u8 = RULES_EDITION;
 
@@ -97,16 +99,6 @@ impl TreeRules {
             _ => (Coarse, Plain, Sequential, false, Exact),
         };
         Self { binning, splitting, growth, names_trees, kind }
-    }
-}
-
-/// Returns the edition of new sealed trees, given the `latest` edition that all services know.
-#[must_use]
-pub const fn choose_sealed_edition(latest: u8) -> u8 {
-    match latest {
-        ..BLURRED_EDITION => latest,
-        BLURRED_EDITION..NOISY_SUMS_EDITION => BLURRED_EDITION,
-        NOISY_SUMS_EDITION.. => NOISY_SUMS_EDITION,
     }
 }
 

@@ -12,7 +12,7 @@ use super::bundles::GainDiscounts;
 use super::candidates::{Candidate, draw_candidates};
 use super::count_noise::CountNoise;
 use super::monotone::{Constraints, to_value};
-use super::rules::{NOISY_SUMS_EDITION, SEALED_EDITION};
+use super::rules::NOISY_SUMS_EDITION;
 use super::splits::{LEAST_ROWS, round_leaf};
 use super::{BestTrees, Boost, BoostNode, BoostSpec, BoostSplit, BoostStep};
 use super::{ModelError, Splits, Workload, WorkloadError, default_rows, noisy_bins, real, within};
@@ -52,10 +52,7 @@ impl SealingTerms {
         let splits_remedy =
             if trees.is_private() { "remove splits" } else { "set splits = \"best\"" };
         let obstacles = [
-            (
-                !self.can_services_seal,
-                "use an aggregator with at least two authorities, and upgrade all these services",
-            ),
+            (!self.can_services_seal, "use an aggregator with at least two authorities"),
             (self.scheme != Some(Pad.info().id), "use the scheme pad"),
             (self.modulus_bits != Ring::Z64.bits(), "set modulus_bits = 64"),
             (self.has_noise && !trees.is_private(), "remove [privacy]"),
@@ -160,7 +157,6 @@ impl BoostSpec {
         let l2 = if sealed.has_reach() { 40.0 } else { 10.0 };
         // Above 250 bins, a party needs two bytes for a value. Only a narrow table can afford them.
         let bins = match noisy_bins::count_numbers(&sealed) {
-            _ if !sealed.is_blurred() => 64,
             ..=8 => 1000,
             9..=16 => 500,
             _ => 250,
@@ -169,15 +165,16 @@ impl BoostSpec {
         Self { trees, depth, learning_rate, l2, gamma, min_rows, column_share, bins, ..sealed }
     }
 
-    /// Returns the same trees with the defaults of exact trees in flags, in Python and with `format = 2`. They are more cautious than
+    /// Returns the same trees with the defaults of exact trees. They are more cautious than
     /// [`BoostSpec::default_for`], whose trees learn a few hundred cases by heart.
     #[doc(hidden)]
     #[must_use]
     pub fn with_exact_defaults(self) -> Self {
         let Self { trees, depth, learning_rate, min_rows, bins, .. } =
             Self::default_for(self.schema.clone());
-        let Self { l2, gamma, .. } =
-            Self { edition: SEALED_EDITION, ..self.clone() }.with_sealed_defaults();
+        // The gains of a number depend on its unit, so no minimum suits all of them.
+        let gamma = if self.real.is_some() { 0.0 } else { 1.0 };
+        let l2 = 10.0;
         let column_share = if self.schema.inputs().count() >= 5 { 0.8 } else { 1.0 };
         Self { trees, depth, learning_rate, l2, gamma, min_rows, column_share, bins, ..self }
     }

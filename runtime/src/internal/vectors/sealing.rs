@@ -410,7 +410,7 @@ async fn write_step(
     let prepared = working(brief, move || {
         let keyed: Vec<_> =
             keys.iter().map(|(key, nonce)| KeyedNonce { key, nonce: *nonce }).collect();
-        let input = StepInput { keys: &keyed, state: state.expose(), ..StepInput::default() };
+        let input = StepInput { keys: &keyed, state: state.expose() };
         (0..lanes).map(|_| scheme.contributor(step, &shared, &input)).collect::<Result<Vec<_>, _>>()
     })
     .await??;

@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderValue};
 use quorate_crypto::keys::VerifyKey;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
@@ -68,7 +68,6 @@ impl AuthorityClients {
     pub(super) async fn note_revocations(
         &self,
         url: &str,
-        status: StatusCode,
         headers: &HeaderMap,
     ) -> Result<(), StoreError> {
         let reported = headers.get(REVOCATIONS_HEADER);
@@ -76,8 +75,8 @@ impl AuthorityClients {
             let has_changed = match (reported, &list.revocations) {
                 (Some(reported), Some(known)) => reported != known,
                 (Some(reported), None) => reported != NO_REVOCATIONS,
-                // An earlier version reveals a revocation only by rejecting the party's contribution.
-                (None, _) => status.as_u16() == Code::UnknownParty.status(),
+                // A proxy has answered.
+                (None, _) => false,
             };
             if has_changed {
                 list.outdated = Some(Instant::now());

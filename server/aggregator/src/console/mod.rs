@@ -21,8 +21,8 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::MethodFilter as M;
 use axum::{Extension, Form, Json, Router};
+use quorate_client::api::JobSpec;
 use quorate_client::api::{Hex32, JobStatus};
-use quorate_client::internal::JobDraft;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::text::Escaped;
 use quorate_runtime::invitations::InvitationLine;
@@ -339,7 +339,7 @@ async fn create(
     principal: Extension<Principal>,
     Form(NewJob { file }): Form<NewJob>,
 ) -> Answer {
-    let created = match JobDraft::read(&file) {
+    let created = match JobSpec::read(&file) {
         Ok(draft) => jobs::create_job(&state, &principal, &principal.asker(), draft, None).await,
         Err(error) => Err(Rejection::new(Code::Malformed, error.to_string()).into()),
     };

@@ -15,7 +15,7 @@ use axum::routing::MethodFilter;
 use quorate_client::api::{JobStatus, VerticalQuery, VerticalView};
 use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::fedv::aggregator::{
-    Intersect, VerticalAggregatorEvent, VerticalAggregatorJob,
+    CommonTags, VerticalAggregatorEvent, VerticalAggregatorJob,
 };
 use quorate_protocols::fedv::messages::VerticalPartyView;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -27,7 +27,7 @@ use quorate_runtime::store::Batch;
 use quorate_service::access::Principal;
 use quorate_service::access::rights::{Right, Routes};
 use quorate_service::audit_log::redaction;
-use quorate_service::driver::Driver;
+use quorate_service::driver::{Driver, Failure};
 use quorate_service::http::Problem;
 use quorate_service::http::blob::{chunk_response, leaves_response};
 use quorate_service::http::problem::Answer;
@@ -49,8 +49,18 @@ impl ServedMachine for VerticalAggregatorJob {
         JobStatus::vertical(job, self.manifest(), &self.status(), self.outcome())
     }
 
-    async fn pursue(aggregator: &Aggregator, job: Hash, work: Intersect) {
-        tags::intersect(aggregator, job, work).await;
+    async fn find_danger(
+        aggregator: &Aggregator,
+        job: &Hash,
+    ) -> Result<Option<Rejection>, Failure> {
+        let is_begun = aggregator.vertical.read(job, Self::aligns_through_authorities).await?;
+        let why = "an earlier version has begun to align this job's rows through the authorities, which shows the aggregator how \
+                   the parties' lists overlap; create the job again";
+        Ok(is_begun.then(|| Rejection::new(Code::BadManifest, why)))
+    }
+
+    async fn pursue(aggregator: &Aggregator, job: Hash, work: CommonTags) {
+        tags::store_common(aggregator, job, work).await;
     }
 }
 

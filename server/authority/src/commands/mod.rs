@@ -58,8 +58,8 @@ struct AuthorityService {
     /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless --max-epsilon allows more.
     #[arg(long)]
     require_privacy: bool,
-    /// Maximum total epsilon of each data set at this authority. The store remembers it. Until it is set, jobs with `format = 2`
-    /// stop at 10. While the flag is given, the authority also rejects jobs without noise.
+    /// Maximum total epsilon of each data set at this authority. The store remembers it. Until it is set, jobs stop at 10.
+    /// While the flag is given, the authority also rejects jobs without noise.
     #[arg(long, value_name = "EPSILON", value_parser = parse_epsilon, requires = "accounts")]
     max_epsilon: Option<f64>,
     /// Data set that jobs with noise may name. Can be repeated. Use one name for all data of the same parties, because

@@ -5,33 +5,29 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::{Args, Subcommand};
-use quorate_protocols::job::JobPackage;
 use quorate_protocols::json::Hex32;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Books;
 use quorate_runtime::api::AuthorityInfo;
 use quorate_runtime::clock::now_ms;
-use quorate_runtime::internal::joining::{Inheritance, InheritanceAnswer, KnownJobs};
+use quorate_runtime::internal::joining::{Inheritance, InheritanceAnswer};
 use quorate_runtime::internal::{
     KeptModel, LossReport, Standby, StoreOwner, find_orphaned_token, has_terms,
 };
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{DATABASE, Store, StoreError, StoreOptions};
-use quorate_runtime::transport::CallError;
 use quorate_service::commands::operator_args::{at, token_in};
 use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
 use quorate_service::warning;
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
 use super::DatabaseArgs;
 use crate::encrypted;
 use crate::losses::{HistoryGap, LossSource};
 use crate::recovery::{
     AggregatorCharges, Renewed, become_successor, check_free_folder, count_parties, find_uncharged,
-    identify_backup, most_charged, name_of, open_accounts, recover, replace_tls_root, rotate,
+    identify_backup, name_of, open_accounts, recover, replace_tls_root, rotate,
 };
 use crate::review::{ReviewDecisions, ReviewOutcome, check_source, load_inheritance, review};
 
@@ -351,24 +347,12 @@ async fn check_charges_known(store: &Store, sources: &[LossSource]) -> anyhow::R
     Ok(())
 }
 
-/// Returns an authority's answer, or `None` if its version lacks the route.
-async fn fetch_if_offered<T: DeserializeOwned>(
-    source: &Service,
-    route: &str,
-) -> anyhow::Result<Option<T>> {
-    match source.packed(route).await {
-        Err(CallError::Refused { status: 404, .. }) => Ok(None),
-        answer => Ok(Some(answer?)),
-    }
-}
-
 /// Names the models that the retirement of an authority would end, while the operators can still postpone it.
 async fn warn_of_kept_models(places: &[String]) -> anyhow::Result<()> {
     let mut models = BTreeSet::new();
     for place in places {
-        let listed: Option<Vec<KeptModel>> =
-            fetch_if_offered(&at(place)?, "/v1/authority/models").await?;
-        models.extend(listed.unwrap_or_default());
+        let listed: Vec<KeptModel> = at(place)?.packed("/v1/authority/models").await?;
+        models.extend(listed);
     }
     for model in &models {
         warning!("{}", model.warn());
@@ -387,10 +371,6 @@ async fn fetch_inheritance(places: &[String]) -> anyhow::Result<Inheritance> {
     for place in places {
         let source = at(place)?;
         let InheritanceAnswer { name, inheritance, .. } = source.json("/v1/authority").await?;
-        ensure!(
-            fetch_if_offered::<KnownJobs>(&source, "/v1/authority/jobs").await?.is_some(),
-            "authority {name} cannot list its jobs; ask its operator to upgrade it"
-        );
         times.merge(&inheritance.unwrap_or_default());
         times.sources.insert(name, now_ms());
     }
@@ -404,8 +384,7 @@ async fn fetch_histories(places: &[String]) -> anyhow::Result<ReviewDecisions> {
     for place in places {
         let other = at(place)?;
         // The jobs come first, so that they name no round which the history lacks.
-        let jobs = fetch_if_offered(&other, "/v1/authority/jobs").await?;
-        decisions.jobs.merge(&jobs.unwrap_or_default());
+        decisions.jobs.merge(&other.packed("/v1/authority/jobs").await?);
         decisions.others.push(other.packed("/v1/history").await?);
         decisions.listed.append(&mut other.json("/v1/parties").await?);
     }
@@ -418,8 +397,7 @@ async fn fetch_losses(places: &[String]) -> anyhow::Result<Vec<LossSource>> {
     for place in places {
         let other = at(place)?;
         let AuthorityInfo { name, .. } = other.json("/v1/authority").await?;
-        let report: Option<LossReport> = fetch_if_offered(&other, "/v1/authority/losses").await?;
-        let report = report.map(|report| report.to_clock(now_ms())).unwrap_or_default();
+        let report = other.packed::<LossReport>("/v1/authority/losses").await?.to_clock(now_ms());
         sources.push(LossSource { name, report });
     }
     Ok(sources)
@@ -531,35 +509,6 @@ async fn fetch_charges(
             )?;
             Ok(charges)
         }
-        Err(CallError::Refused { status: 404, .. }) => {
-            check_accepted("the aggregator's version does not report deleted jobs", accepts_gaps)?;
-            Ok(AggregatorCharges {
-                books: created(aggregator).await?,
-                ..AggregatorCharges::default()
-            })
-        }
         answer => Ok(answer?),
     }
-}
-
-/// Returns the most that the jobs in an aggregator's list may have cost.
-async fn created(aggregator: &Service) -> anyhow::Result<Books> {
-    #[derive(Deserialize)]
-    struct ListedJob {
-        job: Hex32,
-    }
-    let mut books = Books::default();
-    for ListedJob { job } in aggregator.json::<Vec<ListedJob>>("/v1/jobs").await? {
-        match aggregator.packed::<JobPackage>(&format!("/v1/jobs/{job}/package")).await {
-            Ok(package) => {
-                if let Some((data_set, charges)) = most_charged(&package.manifest) {
-                    books.add(&data_set, job.into(), &charges);
-                }
-            }
-            // It was never signed off.
-            Err(CallError::Refused { .. }) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(books)
 }

@@ -10,6 +10,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{self, MethodFilter, MethodRouter};
 use quorate_runtime::caller::Subject;
+use quorate_runtime::services::wire_version::{OTHER_WIRE_VERSION, find_mismatch};
 
 use super::health::{DATABASE_TIMEOUT, OutageReport};
 use super::revocation::AdmittedCaller;
@@ -95,6 +96,12 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
 
 type RouteRights = (Arc<AccessGuard>, &'static [Right]);
 
+/// Returns whether only Quorate's own roles call a route, so that it requires their wire version. People's scripts need none.
+fn is_between_roles(path: &str, rights: &[Right]) -> bool {
+    let is_role = |right: &Right| matches!(right, Right::Party | Right::Member | Right::Service);
+    matches!(path, "/v1/enrollments" | "/v1/encapsulations") || rights.iter().all(is_role)
+}
+
 async fn check(
     State((guard, rights)): State<RouteRights>,
     params: RawPathParams,
@@ -104,6 +111,12 @@ async fn check(
     // Copied, because a body cannot be shared while others are asked.
     let headers = request.headers().clone();
     let (path, reads) = (request.uri().path(), request.method().is_safe());
+    if is_between_roles(path, rights)
+        && let Some(why) = find_mismatch(&headers, "the caller", "this service")
+    {
+        return Problem::new(StatusCode::SERVICE_UNAVAILABLE, OTHER_WIRE_VERSION, why)
+            .into_response();
+    }
     let report = OutageReport::for_caller(&guard, path, rights, &headers);
     let checked = async {
         let asker = if guard.is_open() { guard.named(&headers).await } else { Asker(None) };

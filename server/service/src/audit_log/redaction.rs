@@ -8,7 +8,7 @@ use quorate_protocols::machine::AuditEvent;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_runtime::store::AuditEntry;
 
-use crate::legacy::note::{find_end_detail, hide_reasons, remove_sum_hash};
+use crate::encoding::note::{find_end_detail, hide_reasons, remove_sum_hash};
 
 /// Returns the code that others may know.
 pub fn redact_code(code: Option<Code>) -> Code {

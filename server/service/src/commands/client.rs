@@ -7,6 +7,7 @@ use quorate_runtime::address::service_address;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::{OutageCause, ThrottledMessage};
 use quorate_runtime::service::Service;
+use quorate_runtime::services::wire_version::OTHER_WIRE_VERSION;
 use quorate_runtime::transport::CallError;
 
 /// The address of a service in an argument.
@@ -36,6 +37,7 @@ pub fn advised(error: anyhow::Error) -> anyhow::Error {
         Some(CallError::Refused { problem, .. }) => advice(&problem.code),
         Some(CallError::Unreachable { cause, .. }) => match cause {
             OutageCause::ForwardProxy => "",
+            OutageCause::Answered(code) if code == OTHER_WIRE_VERSION => "",
             OutageCause::Answered(code) if !advice(code).is_empty() => advice(code),
             _ => "\n  is the service running there? (--aggregator, --authority, --url)",
         },

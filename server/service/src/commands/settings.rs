@@ -75,8 +75,7 @@ pub fn arguments(
     for (key, value) in &settings {
         let place = find_line(text, key.span().start);
         let name = key.get_ref().as_str();
-        let Some(arg) = flags(command).find(|arg| arg.get_long() == Some(name))
-        else {
+        let Some(arg) = flags(command).find(|arg| arg.get_long() == Some(name)) else {
             if skips_unknown {
                 continue;
             }

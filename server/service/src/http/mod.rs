@@ -22,6 +22,7 @@ use axum::http::header::CACHE_CONTROL;
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::get;
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 
 pub use limits::Limits;
 pub use observe::Readiness;
@@ -67,12 +68,13 @@ pub fn guarded_app(
         .layer(from_fn(observe::observe))
 }
 
-/// Turns errors and panics into problems, and forbids caching. These steps share a layer, because every layer copies all inner
+/// Turns errors and panics into problems, forbids caching, and adds the wire version. These steps share a layer, because every layer copies all inner
 /// layers for each request.
 async fn finish_answer(request: Request, next: Next) -> Response {
     let mut response = problem::catch_panic(problem::normalise(request, next)).await;
     // Proxies such as nginx would serve a stored answer to callers without a token.
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response.headers_mut().insert(WIRE_HEADER, WIRE_VERSION.into());
     response
 }
 

@@ -12,7 +12,6 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::MethodFilter;
-use quorate_runtime::api::{ServiceAnswer, ServiceFeatures};
 use quorate_runtime::invitations::ServiceKind;
 use serde_json::{Map, Value, json};
 use utoipa::openapi::path::Parameter;
@@ -62,20 +61,6 @@ pub fn one<T: ToSchema>() -> BodyContent {
     let mut content = BodyContent::of("application/json", &reference);
     T::schemas(&mut content.parts);
     content.parts.push((name.into_owned(), T::schema()));
-    content
-}
-
-/// Who a service is, and what it accepts.
-pub fn service<T: ToSchema>() -> BodyContent {
-    let mut content = one::<ServiceAnswer<T>>();
-    // Of a generic type its own part is not among those that it names.
-    T::schemas(&mut content.parts);
-    content.parts.push((T::name().into_owned(), T::schema()));
-    let BodyContent { kinds, parts } = one::<ServiceFeatures>();
-    for (own, features) in content.kinds.values_mut().zip(kinds.values()) {
-        own["schema"] = json!({ "allOf": [own["schema"].take(), features["schema"]] });
-    }
-    content.parts.extend(parts);
     content
 }
 

@@ -291,8 +291,8 @@ impl Crash {
         JobSpec {
             quorum: 3,
             colluders: 1,
-            collect_seconds: 30.0,
-            grace_seconds: 1.0,
+            round_timeout_seconds: 30.0,
+            straggler_grace_seconds: 1.0,
             key_seconds: 60.0,
             max_attempts: 50,
             ..JobSpec::of_training(&format!("crash {number}"), banks, table)

@@ -118,8 +118,8 @@ pub(crate) fn spec(schema: &Schema, number: u64) -> JobSpec {
         privacy: Some(privacy),
         quorum: 3,
         colluders: 1,
-        collect_seconds: 30.0,
-        grace_seconds: 1.0,
+        round_timeout_seconds: 30.0,
+        straggler_grace_seconds: 1.0,
         key_seconds: 60.0,
         max_attempts: 50,
         ..JobSpec::of_workload(&title, 5, Workload::Tree(tree))

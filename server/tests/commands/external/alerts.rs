@@ -103,7 +103,7 @@ fn alerts_about_a_missing_authority_and_a_failed_job_fire_and_end() {
     prometheus.expect(&world, &["AuthorityAway"]);
     world.resume("auth-1", "--store auth-1");
     prometheus.expect(&world, &[]);
-    let job = "title = 'alone'\nmax_parties = 3\nquorum = 3\ncollect_seconds = 1\nmax_attempts = 1\n[sum]\ndim = 1\nmax_abs = 9\n";
+    let job = "title = 'alone'\nmax_parties = 3\nquorum = 3\nround_timeout_seconds = 1\nmax_attempts = 1\n[sum]\ndim = 1\nmax_abs = 9\n";
     world.write("job.toml", job);
     world.run("job create job.toml --token anna");
     prometheus.expect(&world, &["JobFailed"]);

@@ -2,7 +2,7 @@
 
 use clap::Parser as _;
 use clap::error::ErrorKind;
-use quorate_client::api::{JobFile, job_examples};
+use quorate_client::api::{JobSpec, job_examples};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_protocols::checks::{Check, LaterCheck};
 use quorate_server::commands::Cli;
@@ -113,7 +113,7 @@ fn every_toml_block_of_the_manual_is_part_of_a_valid_file() {
             Some(vertical) => vertical.as_table_mut().unwrap().extend(part),
             None => job.extend(part),
         }
-        JobFile::read(&job.to_string()).expect(&page);
+        JobSpec::read(&job.to_string()).expect(&page);
     }
 }
 

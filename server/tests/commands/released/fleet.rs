@@ -94,13 +94,18 @@ impl ReleasedFleet {
         })
     }
 
-    /// How a job ends.
-    pub(crate) fn ended(&mut self, job: &FleetJob) -> Result<Value> {
+    pub(crate) fn wait_for_outcome(&self, job: &FleetJob) -> Result<Value> {
         let mut outcome = Value::Null;
         until("the job ends", || {
             outcome = Self::status(job)?["outcome"].take();
             Ok(!outcome.is_null())
         })?;
+        Ok(outcome)
+    }
+
+    /// Returns a job's outcome once its parties have ended too.
+    pub(crate) fn ended(&mut self, job: &FleetJob) -> Result<Value> {
+        let outcome = self.wait_for_outcome(job)?;
         for (name, ..) in &job.parties {
             self.0.ends(name);
         }
@@ -227,6 +232,12 @@ fn value(party: i64, round: u32, at: i64) -> i64 {
     (party * 131 + i64::from(round) * 17 + at * 7) % 997 - 400
 }
 
+/// Returns the sum of the parties' values in a round.
+pub(crate) fn add_values(round: u64) -> Vec<i64> {
+    let round = u32::try_from(round).unwrap();
+    (0..DIM).map(|at| (0..3).map(|party| value(party, round, at)).sum()).collect()
+}
+
 fn until(what: &str, mut is_done: impl FnMut() -> Result<bool>) -> Result<()> {
     let mut last = Ok(false);
     wait_until(what, || {
@@ -260,7 +271,7 @@ max_abs = 1000
 const THRESHOLD: &str = r#"
 title = "threshold"
 scheme = "elgamal"
-ring = 32
+modulus_bits = 32
 max_parties = 3
 quorum = 3
 [threshold]
@@ -359,7 +370,7 @@ fn payments_name(file: &str) -> String {
 const PAYMENTS: &str = r#"
 title = "payments"
 scheme = "elgamal"
-ring = 32
+modulus_bits = 32
 max_parties = 4
 quorum = 3
 [threshold]

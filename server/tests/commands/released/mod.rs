@@ -1,5 +1,5 @@
-//! Stores that an earlier version left in the middle of its jobs: this version opens them and brings every
-//! job to its end.
+//! Stores that an earlier version left in the middle of its jobs: this version opens them and finishes every
+//! safe job. The others end with their reason, and keep their rounds.
 //!
 //! `server/tests/released/format-N.tar.gz` holds the folders of one authority, one aggregator and the parties of five running jobs,
 //! all killed at one moment, for each format of stored data; that of format 2 has the parties of the sums alone.
@@ -78,12 +78,12 @@ fn jobs_of_format_6_go_on() -> Result<()> {
 }
 
 #[test]
-fn sealed_trees_and_tagged_sums_go_on() -> Result<()> {
+fn tagged_sums_go_on_and_unchecked_trees_end() -> Result<()> {
     go_on("6-sealed", |_| true)
 }
 
 #[test]
-fn checked_trees_go_on() -> Result<()> {
+fn trees_without_noise_end() -> Result<()> {
     go_on("6-checked-sealed", |_| true)
 }
 
@@ -246,14 +246,41 @@ mod long {
     }
 }
 
+/// Returns words of the reason for which a job of this format must end.
+fn find_reason(format: &str, job: &FleetJob) -> Option<&'static str> {
+    match (format, job.kind.as_str()) {
+        ("1" | "2" | "4" | "5" | "6", "sum" | "training") => Some("without a tag"),
+        ("6-sealed" | "6-checked-sealed", "sealed") => Some("train a new model"),
+        _ => None,
+    }
+}
+
 fn go_on(format: impl Display, chosen: impl Fn(&FleetJob) -> bool) -> Result<()> {
+    let format = format.to_string();
     let _alone = reserve_ports("fleet");
     let mut fleet = ReleasedFleet::new(crate::test_program());
-    tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
+    tar(&["-xzf", &fixture(&format)], fleet.0.folder())?;
     let jobs: Vec<FleetJob> = serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
     let jobs: Vec<FleetJob> = jobs.into_iter().filter(chosen).collect();
     ensure!(!jobs.is_empty(), "no job is left");
+    let (ending, jobs): (Vec<FleetJob>, Vec<FleetJob>) =
+        jobs.into_iter().partition(|job| find_reason(&format, job).is_some());
     fleet.services();
+    for job in &ending {
+        let outcome = fleet.wait_for_outcome(job)?;
+        let reason = find_reason(&format, job).context("a reason")?;
+        ensure!(
+            outcome["status"] == "failed" && outcome.to_string().contains(reason),
+            "{}: {outcome}",
+            job.kind
+        );
+        let (opened, _) = fleet.progress(job)?;
+        ensure!(opened == job.opened, "{}: {opened} rounds, not {}", job.kind, job.opened);
+        if job.last_sum.is_some() {
+            let (sum, expected) = (fleet.last_sum(job)?, fleet::add_values(opened - 1));
+            ensure!(sum == expected, "{}: {sum:?}, not {expected:?}", job.kind);
+        }
+    }
     for job in &jobs {
         let (before, _) = fleet.progress(job)?;
         // The services finish a round by themselves if all its parts were in.

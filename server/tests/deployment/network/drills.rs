@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::world::{HostWorld, alone, authority, sum};
 
-const PRIVATE: &str = "title = \"private totals\"\nmax_parties = 3\nquorum = 3\ngrace_seconds = 2\n\
+const PRIVATE: &str = "title = \"private totals\"\nmax_parties = 3\nquorum = 3\nstraggler_grace_seconds = 2\n\
                        [sum]\ndim = 3\nrounds = 2\nmax_abs = 1000\n\
                        [privacy]\ndata_set = \"totals\"\nmechanism = \"gaussian\"\nepsilon = 90.0\n\
                        delta = 1e-6\nclip = 10.0\nnoise_multiplier = 1.0\n";
@@ -71,7 +71,7 @@ fn an_authority_that_was_rolled_back_begins_anew_with_its_accounts() {
 
             let refused = world.fail(&authority("auth-1"));
             assert!(refused.contains("STORE_ROLLED_BACK"), "{refused}");
-            let place = "--store auth-1 --witness witness-auth-1";
+            let place = "--store auth-1 --rollback-guard witness-auth-1";
             world.run(&format!("authority recover {place}"));
             world.serve("auth-1", &authority("auth-1"));
 
@@ -128,7 +128,9 @@ fn a_lost_authority_comes_back_from_its_backup() {
         let from = "--backup auth-1.age --identity backup.key";
         let refused = world.fail(&format!("authority recover --store agg {from}"));
         assert!(refused.contains("in use") || refused.contains("fresh --store"), "{refused}");
-        world.run(&format!("authority recover --store auth-1 --witness witness-auth-1 {from}"));
+        world.run(&format!(
+            "authority recover --store auth-1 --rollback-guard witness-auth-1 {from}"
+        ));
         world.serve("auth-1", &authority("auth-1"));
         let job = world.create(&sum("after the loss", 3, 3, 1));
         for (bank, value) in [("bank-1", 1), ("bank-2", 2), ("bank-3", 3)] {
@@ -154,7 +156,7 @@ fn keys_are_rotated_while_jobs_go_on() {
         world.until("a round", |world| world.status(&job)["opened"].as_u64().unwrap() > 0);
         world.kill("auth-1");
         for _ in 0..3 {
-            world.run("authority rotate --store auth-1 --witness witness-auth-1");
+            world.run("authority rotate --store auth-1 --rollback-guard witness-auth-1");
         }
         world.serve("auth-1", &authority("auth-1"));
         for bank in ["bank-1", "bank-2", "bank-3"] {
@@ -178,8 +180,10 @@ fn keys_are_rotated_while_jobs_go_on() {
 fn a_party_that_is_removed_in_a_round_is_not_in_its_next_attempt() {
     alone("drills::a_party_that_is_removed_in_a_round_is_not_in_its_next_attempt", |mut world| {
         world.deploy();
-        let job = world
-            .create(&sum("removal", 4, 3, 1).replace("grace_seconds = 2", "grace_seconds = 60"));
+        let job = world.create(
+            &sum("removal", 4, 3, 1)
+                .replace("straggler_grace_seconds = 2", "straggler_grace_seconds = 60"),
+        );
         for (bank, value) in [("bank-1", 1), ("bank-2", 2), ("bank-3", 3), ("bank-4", 4)] {
             world.admit(bank, "");
             if bank != "bank-4" {

@@ -90,7 +90,7 @@ fn lines_that_do_not_count_are_refused_by_name() {
         let lines = world.lines("bank-3", "");
         world.kill("auth-1");
         world.serve("auth-1", "authority --name auth-1 --store twin --listen auth-1.example:7101");
-        let refused = world.fail_with("join --patience 0 --store bank-3", &lines);
+        let refused = world.fail_with("join --retry-timeout 0 --store bank-3", &lines);
         assert!(refused.contains("quorate invite"), "{refused}");
         // Nor is it, where its certificate is taken over.
         world.kill("auth-1");
@@ -108,7 +108,7 @@ fn lines_that_do_not_count_are_refused_by_name() {
             "auth-1",
             &format!("authority --name auth-1 --store twin --listen auth-1.example:7101 {files}"),
         );
-        let refused = world.fail_with("join --patience 0 --store bank-3", &lines);
+        let refused = world.fail_with("join --retry-timeout 0 --store bank-3", &lines);
         assert!(refused.contains("INVITATION_FOREIGN"), "{refused}");
     });
 }

@@ -12,6 +12,5 @@ mod moving;
 mod restores;
 mod revocations;
 mod transport;
-mod upgrading;
 mod world;
 mod years;

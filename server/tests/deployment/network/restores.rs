@@ -5,7 +5,7 @@ use std::fs;
 use super::world::{AGGREGATOR, HostWorld, alone, authority, sum, text};
 
 const BANKS: [&str; 4] = ["bank-1", "bank-2", "bank-3", "bank-4"];
-const STORE: &str = "--store auth-1 --witness witness-auth-1";
+const STORE: &str = "--store auth-1 --rollback-guard witness-auth-1";
 
 /// Starts one authority and an aggregator, and admits three banks.
 pub(crate) fn deploy_single(world: &mut HostWorld) {
@@ -296,7 +296,7 @@ fn a_stolen_store_fails_tls_after_the_root_is_replaced() {
         let job = world.create(&sum("new root", 3, 3, 1));
         run_sum(&mut world, &job, &BANKS[..3]);
         world.kill("auth-1");
-        let copy = "--store stolen/auth-1 --witness stolen/witness-auth-1";
+        let copy = "--store stolen/auth-1 --rollback-guard stolen/witness-auth-1";
         world.serve(
             "thief",
             &format!("authority --name auth-1 --listen auth-1.example:7101 {copy}"),

@@ -35,11 +35,11 @@ fn services_speak_tls_1_3_alone_and_renew_their_certificates_while_they_run() {
             world.kill("auth-1");
             world.serve("auth-1", &start);
             assert!(world.log("auth-1").contains("parties will reject --tls-cert"));
-            let refused = world.fail_with("join --patience 0 --store bank-1", &line);
+            let refused = world.fail_with("join --retry-timeout 0 --store bank-1", &line);
             assert!(refused.contains("has expired") && refused.contains("--tls-cert"), "{refused}");
             world.certify("auth-1.example", 30);
             world.until("a good one", |world| {
-                world.attempt_with("join --patience 0 --store bank-1", &line).status.success()
+                world.attempt_with("join --retry-timeout 0 --store bank-1", &line).status.success()
             });
             assert_eq!(world.log("auth-1").matches("authority started").count(), 2);
         },
@@ -54,11 +54,10 @@ fn tokens_count_at_their_service_and_until_their_time_is_over() {
         world.kill("agg");
         world.serve("agg", "aggregator --store agg --listen 127.0.0.1:7100");
         world.kill("auth-1");
-        world.serve("auth-1", "authority --name auth-1 --store auth-1 --listen 127.0.0.1:7101 --witness witness-auth-1");
+        world.serve("auth-1", "authority --name auth-1 --store auth-1 --listen 127.0.0.1:7101 --rollback-guard witness-auth-1");
         let token = world.run("token create watcher --role observer --days 2 --store agg");
         world.write("watcher.token", &token);
-        let facts =
-            |port: u32| format!("log --url http://127.0.0.1:{port} --token watcher.token");
+        let facts = |port: u32| format!("log --url http://127.0.0.1:{port} --token watcher.token");
         world.run(&facts(7100));
         let refused = world.fail(&facts(7101));
         assert!(refused.contains("TOKEN_FOREIGN"), "{refused}");

@@ -201,7 +201,7 @@ impl HostWorld {
 /// The file of a job that sums vectors of three numbers.
 pub(crate) fn sum(title: &str, parties: u32, quorum: u32, rounds: u32) -> String {
     format!(
-        "title = \"{title}\"\nmax_parties = {parties}\nquorum = {quorum}\ngrace_seconds = 2\n\
+        "title = \"{title}\"\nmax_parties = {parties}\nquorum = {quorum}\nstraggler_grace_seconds = 2\n\
          [sum]\ndim = 3\nrounds = {rounds}\nmax_abs = 1000\n"
     )
 }
@@ -209,7 +209,7 @@ pub(crate) fn sum(title: &str, parties: u32, quorum: u32, rounds: u32) -> String
 /// Arguments of an authority on its host.
 pub(crate) fn authority(name: &str) -> String {
     format!(
-        "authority --name {name} --store {name} --listen {name}.example:7101 --witness witness-{name} \
+        "authority --name {name} --store {name} --listen {name}.example:7101 --rollback-guard witness-{name} \
          --any-data-set"
     )
 }

@@ -1,6 +1,8 @@
 //! Several equal aggregators behind one address: they do what one does, and go on without one that dies, and
 //! after a database or a bucket that was away.
 
+#[path = "../../../../tests/seeded_trees.rs"]
+mod seeded_trees;
 mod standby;
 mod world;
 
@@ -10,7 +12,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, SumTable, TrainTable};
 use quorate_client::learn::data::Dataset;
-use quorate_client::learn::plaintext_reference::replay_sealed;
 use quorate_client::table::Table;
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
 use quorate_server::demo::data::{LearningSource, PreparedData};
@@ -35,7 +36,7 @@ fn training(prepared: &PreparedData) -> JobSpec {
     };
     let banks = u32::try_from(BANKS).unwrap();
     let job = JobSpec::of_training("replicas", banks, table);
-    JobSpec { quorum: banks, collect_seconds: 120.0, grace_seconds: 1.0, ..job }
+    JobSpec { quorum: banks, round_timeout_seconds: 120.0, straggler_grace_seconds: 1.0, ..job }
 }
 
 /// The hash of the model that five banks train.
@@ -73,8 +74,7 @@ async fn sealed_trees(
     let schema = world.command("schema infer all.csv --target good --ignore id --ignore fold")?;
     world.testbed.write("own.toml", &schema);
     let schema = world.command("schema check own.toml")?;
-    // Edition 6 has the same runs as its successor, and splits that need no server's keys to check.
-    let head = "title = 't'\nmax_parties = 3\nquorum = 3\n[boost]\nedition = 6\ntrees = 8";
+    let head = "title = 't'\nmax_parties = 3\nquorum = 3\n[boost]\ntrees = 8";
     world.testbed.write("job.toml", &format!("{head}\n[boost.schema]\n{schema}"));
     let job = world.command("job create job.toml")?;
     let job = job.parse().map_err(anyhow::Error::msg)?;
@@ -93,7 +93,10 @@ async fn sealed_trees(
         let rows = Vec::from_iter(0..table.rows());
         tables.insert(bank, Dataset::of_job(&table, &manifest.workload, &rows)?.0);
     }
-    let expected = replay_sealed(&manifest.workload, &manifest.code, followed.state(), &tables)?;
+    quorate_protocols::internal::seed_noise_from(|| {
+        Some(std::env::var("QUORATE_TEST_SEED").unwrap_or_else(|_| "1".to_owned()))
+    });
+    let expected = seeded_trees::train_in_clear(manifest, &tables)?;
     assert_eq!(expected.sealed_trees().len(), 8);
     assert_eq!(followed.state().hash(), expected.hash());
     Ok(())
@@ -130,7 +133,8 @@ async fn sums(
 ) -> Result<()> {
     let table = SumTable { dim: DIM as u64, rounds: u32::try_from(ROUNDS)?, max_abs: 10_000 };
     let job = JobSpec::of_sum("long", 3, table);
-    let job = JobSpec { quorum: 3, collect_seconds: 120.0, grace_seconds: 1.0, ..job };
+    let job =
+        JobSpec { quorum: 3, round_timeout_seconds: 120.0, straggler_grace_seconds: 1.0, ..job };
     let job = world.create(&job).await?;
     let value = |bank: usize, round: usize, at: usize| {
         i64::try_from((at * 31 + round * 7 + bank * 1000) % 5000).unwrap()
@@ -223,33 +227,13 @@ async fn a_job_goes_on_in_the_store_that_its_own_was_copied_into() -> Result<()>
     sums(&mut world, meanwhile).await
 }
 
-/// Three aggregators of an earlier version are replaced one after the other: versions run side by side on one store.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs an earlier program: make upgrade"]
-async fn aggregators_are_replaced_by_a_newer_version_while_jobs_run() -> Result<()> {
-    let earlier =
-        std::env::var("QUORATE_EARLIER").context("`make upgrade` sets QUORATE_EARLIER")?;
-    let mut world = ReplicaWorld::start(&earlier, 3, "");
-    let mut replaced = 0;
-    let meanwhile = async |world: &mut ReplicaWorld, opened: &[WatchedRound]| {
-        if replaced < 3 && opened.len() > replaced {
-            world.replace(replaced, test_program());
-            replaced += 1;
-        }
-        Ok(())
-    };
-    sums(&mut world, meanwhile).await?;
-    assert_eq!(replaced, 3);
-    Ok(())
-}
-
 /// While the database is away nobody can be recognised, which is no answer for good.
 #[tokio::test(flavor = "multi_thread")]
 async fn parties_of_a_closed_service_wait_for_its_database() -> Result<()> {
     let mut world = ReplicaWorld::start(test_program(), 2, "--enrolment invited");
     let token = world.command("token create analyst --role creator --store aggregator-0")?;
     world.testbed.write("token", &token);
-    let job = "title = 'closed'\nmax_parties = 3\nquorum = 3\ncollect_seconds = 120\n\
+    let job = "title = 'closed'\nmax_parties = 3\nquorum = 3\nround_timeout_seconds = 120\n\
                [sum]\ndim = 3\nrounds = 30\nmax_abs = 1000\n";
     world.testbed.write("job.toml", job);
     let job = loop {

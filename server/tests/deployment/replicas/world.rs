@@ -135,13 +135,6 @@ impl ReplicaWorld {
         Ok(rotated["key"].take())
     }
 
-    /// Puts another program in the place of an aggregator.
-    pub(crate) fn replace(&mut self, at: usize, program: &str) {
-        self.testbed.program = program.into();
-        self.kill_aggregator(at);
-        self.start_aggregator(at);
-    }
-
     /// Returns what a command prints.
     pub(crate) fn command(&self, arguments: &str) -> Result<String> {
         let done = self.testbed.attempt(arguments);

@@ -4,20 +4,18 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use quorate_crypto::oprf::Blinder;
-use quorate_crypto::secret::Secret;
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{
-    Context, FaultRates, LabelPrivacy, Message, Name, Parcel, RosterEntry, RunPlan, Signed,
+    Context, FaultRates, LabelPrivacy, Message, Name, Parcel, RosterEntry, RunPlan,
     VerticalAggregatorJob, VerticalAuthorityJob, VerticalModel, VerticalPartyJob,
     VerticalSimulation, aggregator, decode, encode, load, party,
 };
 use crate::fixtures::sign_raw;
-use quorate_protocols::fedv::messages::{Evaluate, VerticalMessage, VerticalPartyView};
+use quorate_protocols::fedv::messages::{VerticalMessage, VerticalPartyView};
 use quorate_protocols::wire::submission::SubmitHeader;
 
 struct VerticalFixture {
@@ -36,8 +34,7 @@ const fn kind(message: &VerticalMessage) -> &'static str {
         VerticalMessage::Ready(_) => "vertical-ready",
         VerticalMessage::Commit(_) => "vertical-commit",
         VerticalMessage::SeedShare(_) => "vertical-seed-share",
-        VerticalMessage::Evaluate(_) => "vertical-evaluate",
-        VerticalMessage::Evaluated { .. } => "vertical-evaluated",
+        VerticalMessage::Unused3 | VerticalMessage::Unused4 => "vertical-unused",
         VerticalMessage::ScoreAsk(_) => "vertical-score-ask",
         VerticalMessage::ScoreKey(_) => "vertical-score-key",
         VerticalMessage::ProductAsk(_) => "vertical-product-ask",
@@ -73,27 +70,6 @@ impl VerticalFixture {
             self.views.entry(key).or_insert_with(|| encode(&view));
         }
     }
-
-    /// The two messages between a party and an authority that the simulated network does not carry.
-    fn evaluations(&mut self) {
-        let world = &mut self.world;
-        let job = world.manifest.hash();
-        let blinder = Blinder::new(Secret::new([3; 32]));
-        let party = &world.parties[1];
-        let ask = Evaluate {
-            authority: world.authorities[0].name.clone(),
-            manifest: job,
-            party: party.name.clone(),
-            batch: 900,
-            blinded: blinder.blind(&[[1; 32], [2; 32]]).unwrap(),
-        };
-        let ask = Signed::sign(ask, &party.identity).signed().clone();
-        let ask = Message::Vertical(VerticalMessage::Evaluate(ask));
-        self.samples.insert("vertical-evaluate", ask.to_wire());
-        let work = world.authority_message(0, ask).unwrap();
-        let answer = work.answer(&world.authorities[0].identity, &job).unwrap();
-        self.samples.insert("vertical-evaluated", answer.to_wire());
-    }
 }
 
 fn fixture() -> &'static VerticalFixture {
@@ -126,7 +102,6 @@ fn fixture() -> &'static VerticalFixture {
             fixture.world.step();
             fixture.record();
         }
-        fixture.evaluations();
         fixture
     })
 }
@@ -184,7 +159,7 @@ pub fn fuzz_signed_as(which: u8, bytes: &[u8]) {
         0 => VerticalMessage::Ready(sign_raw(party, bytes)),
         1 => VerticalMessage::Commit(sign_raw(party, bytes)),
         2 => VerticalMessage::SeedShare(sign_raw(party, bytes)),
-        3 => VerticalMessage::Evaluate(sign_raw(party, bytes)),
+        3 => VerticalMessage::Unused3,
         4 => return handle_everywhere(&Message::Submit(sign_raw::<SubmitHeader>(party, bytes))),
         5 => VerticalMessage::ScoreAsk(Box::new(sign_raw(aggregator, bytes))),
         6 => VerticalMessage::ScoreKey(sign_raw(authority, bytes)),

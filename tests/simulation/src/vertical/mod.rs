@@ -4,7 +4,7 @@
 //!
 //! Failures: loss, repetition, delay and reordering of every message, stale looks, crashes before a
 //! state is stored and after it with all outputs lost, absent parties. Not simulated: lying
-//! parties (each check has a test of its own), broken disks. The only randomness is the seed's.
+//! parties (each check has a test of its own), broken disks, and the content of the alignment's uploads. The only randomness is the seed's.
 
 pub mod fuzz;
 mod rows;
@@ -14,20 +14,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{Hash, hash_parts};
-use quorate_crypto::oprf::{Blinder, Evaluated};
-use quorate_crypto::psi::{self, IdentifierHash, PartyRows, PartyTags, TAG_BYTES, TagList};
-use quorate_crypto::sum::{Label, Nonce};
+use quorate_crypto::psi::TAG_BYTES;
+use quorate_crypto::sum::Label;
 use quorate_protocols::enrol::Enrolled;
-use quorate_protocols::fedv::aggregator::{self, Intersect, VerticalAggregatorJob};
-use quorate_protocols::fedv::align::{self, AlignedRows, Next, Tags};
-use quorate_protocols::fedv::authority::{EvaluateBatch, VerticalAuthorityJob};
+use quorate_protocols::fedv::aggregator::{self, CommonTags, VerticalAggregatorJob};
+use quorate_protocols::fedv::align::{self, AlignedRows, Next};
+use quorate_protocols::fedv::authority::VerticalAuthorityJob;
 use quorate_protocols::fedv::executor::{BatchOpening, Executor};
 use quorate_protocols::fedv::linear::{
     FEATURE_BITS, PartyFeatures, PartyWeights, Targets, residuals,
 };
 use quorate_protocols::fedv::messages::{
-    BatchFields, BatchFreeze, BatchPurpose, EpochOpen, Evaluate, ScoreKey, SeedShare,
-    VerticalMessage, VerticalPartyView, trained_hash,
+    BatchFields, BatchFreeze, BatchPurpose, EpochOpen, ScoreKey, SeedShare, VerticalMessage,
+    VerticalPartyView, trained_hash,
 };
 use quorate_protocols::fedv::party::{self, Mixed, VerticalPartyJob, VerticalPartyWork};
 use quorate_protocols::fedv::work::{
@@ -145,9 +144,6 @@ struct PartySim {
     identifiers: Vec<u32>,
     /// The identifiers of the common rows in the shared order, once aligned.
     aligned: Option<(Vec<u32>, Hash)>,
-    /// Tags that were computed, for one opening of the alignment.
-    tags: Option<(Hash, PartyTags)>,
-    nonce: Option<(Label, Nonce)>,
     uploads: BTreeMap<Label, Vec<u8>>,
     /// Away until this time.
     away_until: u64,
@@ -192,8 +188,6 @@ struct VerticalSimulation {
     parcels: Vec<Parcel>,
     opened: Vec<FinishedBatch>,
     scores: RowScores,
-    /// The common tags.
-    common: Vec<u8>,
     burned: u32,
     /// Labels with a score key, by authority and position: one each.
     keyed: BTreeMap<(usize, u32, u32), Label>,
@@ -312,8 +306,6 @@ impl VerticalSimulation {
                     machine: None,
                     identifiers,
                     aligned: None,
-                    tags: None,
-                    nonce: None,
                     uploads: BTreeMap::new(),
                     away_until: 0,
                     stale: None,
@@ -339,7 +331,6 @@ impl VerticalSimulation {
             parcels: Vec::new(),
             opened: Vec::new(),
             scores: BTreeMap::new(),
-            common: Vec::new(),
             burned: 0,
             keyed: BTreeMap::new(),
             asked: BTreeMap::new(),
@@ -412,27 +403,20 @@ impl VerticalSimulation {
         refused
     }
 
-    /// Which try of the alignment is open.
-    fn mix(&self) -> u32 {
-        let name = self.parties.first().map(|party| party.name.clone());
-        let view = name.map(|name| self.job().view(&name)).unwrap_or_default();
-        view.epoch.map_or(0, |open| open.peek().map_or(0, |open| u32::from(open.mix)))
-    }
-
     fn pump(&mut self) {
         for output in self.job().requests() {
             match output {
                 Output::Send { to: Peer::Authority(to), message } => self.ask(&to, message),
-                Output::Work(work) => self.intersect(&work),
+                Output::Work(work) => self.store_common(&work),
                 _ => {}
             }
         }
     }
 
-    fn authority_message(&mut self, index: usize, message: Message) -> Option<EvaluateBatch> {
+    fn authority_message(&mut self, index: usize, message: Message) {
         let directory: BTreeMap<Name, RosterEntry> =
             self.parties.iter().map(|party| (party.name.clone(), party.entry.clone())).collect();
-        let authority = self.authorities.get(index)?;
+        let Some(authority) = self.authorities.get(index) else { return };
         let mut cx =
             Context { now_ms: self.now_ms, identity: &authority.identity, rng: &mut self.rng };
         let done = match (&authority.machine, message) {
@@ -446,7 +430,7 @@ impl VerticalSimulation {
                 );
                 registered.unwrap_or_else(|rejection| panic!("not approved: {rejection}"))
             }
-            (None, _) => return None,
+            (None, _) => return,
             (Some(machine), message) => load::<VerticalAuthorityJob>(machine)
                 .handle(&mut cx, &directory, message)
                 .unwrap_or_else(|bug| panic!("{bug}")),
@@ -465,22 +449,20 @@ impl VerticalSimulation {
                 by,
                 refusal: rejection,
             });
-            return None;
+            return;
         }
         if self.percent(self.plan.faults.crash / 2) {
-            return None;
+            return;
         }
         if let Some(authority) = self.authorities.get_mut(index) {
             authority.machine = Some(encode(&job));
         }
-        let mut work = None;
         for output in outputs {
             match output {
                 Output::Send { message, .. } => {
                     self.watch(index, &message);
                     self.send(Parcel::ToAggregator(message));
                 }
-                Output::Work(batch) => work = Some(batch),
                 Output::Charge(charge) => {
                     let by = self.authorities[index].name.clone();
                     self.charges.insert((by, charge.job, charge.round));
@@ -488,7 +470,6 @@ impl VerticalSimulation {
                 _ => {}
             }
         }
-        work
     }
 
     /// What left an authority: one label per position, one request per label.
@@ -775,24 +756,34 @@ impl VerticalSimulation {
         let count = u32::try_from(party.identifiers.len()).unwrap_or(0) + 2;
         let package = JobPackage { manifest: manifest.clone(), approvals };
         let next = align::next(&own, &party.entry, count, &view).unwrap_or_else(|e| panic!("{e}"));
+        let common_rows = self.plan.rows.0 + self.plan.rows.1;
+        let common = describe_blob(&vec![0; common_rows as usize * TAG_BYTES]);
+        let uploads = self.job().list_transfer();
+        let list_due = || {
+            align::announce_due_uploads((&own, &party.entry), (&view, &uploads), common).unwrap()
+        };
         match next {
             Next::Wait => {}
             Next::Send(messages) => {
-                messages.into_iter().for_each(|message| self.send(Parcel::ToAggregator(message)));
-            }
-            Next::Tags(tags) => self.tags(index, &package, &tags),
-            Next::Align(tags, common) => {
-                if party.tags.as_ref().is_none_or(|(of, _)| *of != tags.epoch) {
-                    return self.tags(index, &package, &tags);
+                // The offer goes before the commitment.
+                let has_offered =
+                    uploads.iter().any(|header| header.peek().unwrap().party == party.name);
+                for message in if has_offered { messages } else { list_due() } {
+                    self.send(Parcel::ToAggregator(message));
                 }
-                let Some((_, own_tags)) = &party.tags else { return };
-                assert_eq!(common.len, self.common.len() as u64);
-                let aligned = own_tags
-                    .align(&self.common, 1)
-                    .unwrap_or_else(|e| panic!("party {index}: {e}"));
-                let rows = aligned.rows().to_vec();
-                let ids = rows.iter().map(|row| party.identifiers[*row as usize]).collect();
-                let root = aligned.root(&tags.group);
+            }
+            Next::Tags(_) => {
+                for message in list_due() {
+                    self.send(Parcel::ToAggregator(message));
+                }
+            }
+            Next::Align(tags, announced) => {
+                assert_eq!(announced, common);
+                let mut ids = Vec::from_iter(0..common_rows);
+                ids.sort_by_key(|id| hash_parts("order", &[&tags.epoch.0, &id.to_le_bytes()]));
+                let rows: BTreeMap<u32, u32> = party.identifiers.iter().copied().zip(0..).collect();
+                let rows = Vec::from_iter(ids.iter().map(|id| rows[id]));
+                let root = hash_parts("root", &[&tags.epoch.0]);
                 let Some(party) = self.parties.get_mut(index) else { return };
                 party.features = party.features.select(&rows);
                 party.targets = party.targets.as_ref().map(|targets| targets.select(&rows));
@@ -814,97 +805,12 @@ impl VerticalSimulation {
         }
     }
 
-    /// Has identifiers evaluated and submits their tags.
-    fn tags(&mut self, index: usize, package: &JobPackage, tags: &Tags) {
-        let manifest = self.manifest.clone();
-        let job = manifest.hash();
-        let known = self.parties.get(index).and_then(|party| party.tags.as_ref());
-        if known.is_none_or(|(of, _)| *of != tags.epoch) {
-            let Some(party) = self.parties.get(index) else { return };
-            let own = party.participant(&manifest);
-            let identifiers: Vec<Option<IdentifierHash>> = party
-                .identifiers
-                .iter()
-                .map(|id| Some(IdentifierHash::of(&[&id.to_le_bytes()])))
-                .collect();
-            let declared = u32::try_from(identifiers.len()).unwrap_or(0) + 2;
-            let seed = own.blinds_seed(&tags.epoch);
-            let mut rng = ChaCha20Rng::from_seed(*seed.expose());
-            let rows = PartyRows::new(&identifiers, declared, &mut rng).unwrap();
-            let blinder = Blinder::new(own.blinds_seed(&tags.epoch));
-            let keys: Vec<_> = package
-                .approvals
-                .iter()
-                .map(|approval| approval.peek().unwrap().evaluation.unwrap())
-                .collect();
-            let mut all = Vec::new();
-            let name = party.name.clone();
-            let batches: Vec<Vec<[u8; 32]>> = rows.batches().map(<[_]>::to_vec).collect();
-            for (batch, inputs) in (0u32..).zip(&batches) {
-                let blinded = blinder.blind(inputs).unwrap();
-                let mut answers = Vec::new();
-                for (at, key) in keys.iter().enumerate() {
-                    let Some(party) = self.parties.get(index) else { return };
-                    let ask = Evaluate {
-                        authority: self.authorities[at].name.clone(),
-                        manifest: job,
-                        party: name.clone(),
-                        batch: batch + 1000 * self.mix(),
-                        blinded: blinded.clone(),
-                    };
-                    let ask = Signed::sign(ask, &party.identity).signed().clone();
-                    let message = Message::Vertical(VerticalMessage::Evaluate(ask));
-                    // Lost or crashed on the way: the party asks again at its next look.
-                    let Some(work) = self.authority_message(at, message) else { return };
-                    let identity = &self.authorities[at].identity;
-                    match work.answer(identity, &job).unwrap_or_else(|e| panic!("{e}")) {
-                        Message::Vertical(VerticalMessage::Evaluated { answer, .. }) => {
-                            answers.push(Evaluated::check(key, &blinded, &answer).unwrap());
-                        }
-                        other => panic!("{other:?}"),
-                    }
-                }
-                let values = blinder.finalise(inputs, &blinded, &keys, &answers).unwrap();
-                all.extend(tags.group.tags(values.expose()));
-            }
-            let made = PartyTags::new(&rows, &all).unwrap();
-            if let Some(party) = self.parties.get_mut(index) {
-                party.tags = Some((tags.epoch, made));
-            }
-        }
-        let mut nonce = Nonce([0; 16]);
-        self.rng.fill_bytes(&mut nonce.0);
-        let Some(party) = self.parties.get_mut(index) else { return };
-        let Some((_, made)) = &party.tags else { return };
-        let nonce = match party.nonce {
-            Some((label, nonce)) if label == tags.label => nonce,
-            _ => nonce,
-        };
-        party.nonce = Some((tags.label, nonce));
-        let bytes = made.encode();
-        let list = describe_blob(&bytes);
-        party.uploads.insert(tags.label, bytes);
-        let own = party.participant(&manifest);
-        let header = align::tags_header(&own, &party.entry, tags.label, nonce, list);
-        self.send(Parcel::ToAggregator(Message::Submit(header)));
-    }
-
-    fn intersect(&mut self, work: &Intersect) {
-        let lists: Vec<TagList> = work
-            .lists
-            .iter()
-            .map(|(name, list)| {
-                let party = self.parties.iter().find(|party| party.name == *name).unwrap();
-                let bytes = &party.uploads[&work.label];
-                assert_eq!(bytes.len() as u64, list.len);
-                let declared = u32::try_from(bytes.len() / TAG_BYTES).unwrap();
-                TagList::decode(bytes, declared).unwrap()
-            })
-            .collect();
-        self.common = psi::encode_tags(&psi::common(&lists));
-        let outcome = Ok(describe_blob(&self.common));
-        let event = aggregator::VerticalAggregatorEvent::Intersected { label: work.label, outcome };
-        self.aggregator_event(event);
+    fn store_common(&mut self, work: &CommonTags) {
+        let outcome = Ok(work.list);
+        self.aggregator_event(aggregator::VerticalAggregatorEvent::CommonStored {
+            label: work.label,
+            outcome,
+        });
     }
 
     fn announce(&mut self, index: usize) {
@@ -960,7 +866,7 @@ impl VerticalSimulation {
                 if self.percent(self.plan.faults.repeat) {
                     self.parcels.push(Parcel::ToAuthority(index, message.clone()));
                 }
-                let _ = self.authority_message(index, message);
+                self.authority_message(index, message);
             }
         }
     }

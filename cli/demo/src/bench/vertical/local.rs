@@ -17,7 +17,7 @@ use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, hash_parts, leaf_hash, root};
 use quorate_crypto::psi::TAG_BYTES;
 use quorate_crypto::secret::Secret;
-use quorate_crypto::sum::{Label, Nonce};
+use quorate_crypto::sum::Label;
 use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::fedv::aggregator::{self, VerticalAggregatorJob, VerticalAggregatorOutput};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next};
@@ -471,7 +471,7 @@ impl<'a> LocalJob<'a> {
     fn take_upload(&mut self, header: &Signed<SubmitHeader>) -> anyhow::Result<()> {
         let header = self.aggregator.admit(header)?;
         let member = self.passive.iter_mut().find(|member| member.name == header.party);
-        // Tags are not made here: their header alone is delivered.
+        // Of the alignment's uploads, only the headers are delivered.
         let features = member
             .as_deref()
             .and_then(|m| m.machine.as_ref())
@@ -517,7 +517,7 @@ impl<'a> LocalJob<'a> {
                     let common = BlobRef { len, root: Hash([1; 32]) };
                     let (label, outcome) = (work.label, Ok(common));
                     let more =
-                        self.aggregate(aggregator::VerticalAggregatorEvent::Intersected {
+                        self.aggregate(aggregator::VerticalAggregatorEvent::CommonStored {
                             label,
                             outcome,
                         })?;
@@ -600,13 +600,19 @@ impl<'a> LocalJob<'a> {
         let own = member.participant(&self.manifest);
         let view = self.aggregator.view(&member.name);
         let tags = BlobRef { len: u64::from(self.count) * TAG_BYTES as u64, root: Hash([1; 32]) };
+        let uploads = self.aggregator.list_transfer();
+        let has_offered = uploads
+            .iter()
+            .any(|header| header.peek().is_ok_and(|header| header.party == member.name));
         match align::next(&own, &member.entry, self.count, &view)? {
             Next::Wait => Ok(Vec::new()),
-            Next::Send(messages) => Ok(messages.iter().map(Message::to_wire).collect()),
-            Next::Tags(next) => {
-                let nonce = Nonce([2; 16]);
-                let header = align::tags_header(&own, &member.entry, next.label, nonce, tags);
-                Ok(vec![Message::Submit(header).to_wire()])
+            Next::Send(messages) if has_offered => {
+                Ok(messages.iter().map(Message::to_wire).collect())
+            }
+            Next::Send(_) | Next::Tags(_) => {
+                let due =
+                    align::announce_due_uploads((&own, &member.entry), (&view, &uploads), tags)?;
+                Ok(due.iter().map(Message::to_wire).collect())
             }
             Next::Align(tags, _) => {
                 let order = hash_parts("bench order", &[&self.manifest.hash().0]);

@@ -12,7 +12,7 @@ use quorate_protocols::workload::{ColumnKind, Workload};
 
 use super::rules::{RULES, Rule, StoredFacts, apply};
 use super::table::reject_table_as_vectors;
-use crate::api::JobFile;
+use crate::api::JobSpec;
 use crate::decision::{Decision, Level};
 use crate::party::owner_rules::OwnerRules;
 use crate::party::{DataSource, PartyError};
@@ -33,7 +33,7 @@ fn read_job(text: &str) -> Result<Manifest, Rejection> {
     let keys = |byte| Identity::from_bytes(&[byte; 64]);
     let authority = |(own, byte)| AuthorityKey::of(&name(own), 0, &keys(byte));
     let authorities = [("a", 1), ("b", 2)].into_iter().map(authority).collect();
-    let file = JobFile::read(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
+    let file = JobSpec::read(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
     file.into_manifest(name("t"), keys(3).verify_key(), authorities, [0; 16])
 }
 
@@ -43,6 +43,15 @@ fn make_job(keys: &str) -> Manifest {
 
 fn make_trees(settings: &str, schema: &str) -> Manifest {
     make_job(&format!("[boost]\n{settings}\n[boost.schema]\n{schema}"))
+}
+
+/// Returns sealed trees as an aggregator of an earlier release made them.
+fn make_retired_trees(edition: u8) -> Manifest {
+    let mut job = make_trees("", SCHEMA);
+    let Workload::Boost(trees) = &mut job.workload else { panic!("no trees") };
+    trees.edition = edition;
+    job.protocol = quorate_protocols::sealed::find_protocol(&job.workload);
+    job
 }
 
 fn read_example(file: &str) -> String {
@@ -117,13 +126,17 @@ fn each_rule_is_alone_in_rejecting_some_job() {
         ("O1", lax(), read_job(&vertical.replace("bureau", "broker")).unwrap()),
         ("O2", require_sealing(), exact),
         ("O3", require_sealing(), make_trees("", &SCHEMA.replace("'shop'", "'rare'"))),
-        ("O4", set_flags(|owner| owner.require_verified = true), trees("edition = 5")),
+        (
+            "O4",
+            set_flags(|owner| owner.require_verified = true),
+            make_job(&format!("scheme = 'secagg-plus'\n{AMOUNTS}")),
+        ),
         ("O5", set_flags(|owner| owner.minima.require_noise = true), trees("")),
         ("O6", private(), make_job(SUM)),
         ("O7", private(), make_job(&format!("{laplace}\n{AMOUNTS}"))),
         ("O8", set_flags(|own| own.schema = customers), make_job(&format!("{NOISE}\n{AMOUNTS}"))),
         ("O9", lax(), named),
-        ("O10", decide(Level::Sealed { trainings: 10 }), trees("edition = 6")),
+        ("O10", lax(), make_retired_trees(6)),
         ("O11", require_sealing(), trees("")),
         ("O12", lax(), read_job(&lone).unwrap()),
         ("O13", lax(), trees("")),
@@ -178,7 +191,7 @@ fn no_flag_loosens_a_decision() {
     for level in [Level::Sealed { trainings: 2 }, Level::Private { epsilon: 4.0 }] {
         let owner = set_flags(loosen).under(decide(level).decision().cloned()).unwrap();
         assert_eq!(owner.most_trainings(), Some(level.trainings()));
-        for job in [make_job(SUM), make_job(AMOUNTS), make_trees("edition = 5", SCHEMA)] {
+        for job in [make_job(SUM), make_job(AMOUNTS)] {
             assert!(find_objection(&owner, &job).contains("BELOW_MINIMA"), "{level:?}");
         }
         let mut other = owner.clone();

@@ -25,7 +25,7 @@ fn blocks_add_up_to_the_histograms_of_deep_trees() {
 fn stored_blocks_and_reversed_rows_give_the_same_sums() {
     let table = credit_table();
     let (plain, data) = credit(&table, table.rows());
-    let seed = crate::legacy::validation::seed_validation_by_values(1);
+    let seed = crate::encoding::validation::seed_validation_by_values(1);
     let exact = BoostSpec { trees: 5, depth: 2, edition: 4, held_out_permille: 200, seed, ..plain };
     let reversed = data.select(&(0..data.rows).rev().collect::<Vec<_>>());
     for spec in [seal(exact.clone(), 3), exact] {

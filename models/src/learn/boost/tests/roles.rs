@@ -10,8 +10,8 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::sealed::seal;
 use super::*;
+use crate::encoding::validation::seed_validation_by_values;
 use crate::learn::evaluate::counts;
-use crate::legacy::validation::seed_validation_by_values;
 use crate::rows::fit::FittedBlocks;
 use crate::rows::roles::find_aimed_role;
 use crate::score::threshold::AlertChoice;

@@ -14,7 +14,6 @@ use crate::machine::{AuditEvent, Context, Output, Peer};
 use crate::rejection::{Code, Culprit, Rejection};
 use crate::round::keying::JobKey;
 use crate::round::messages::{AbortCertificate, Freeze, Join, RoundFields, RoundOpen};
-use crate::round::offers::JoinOffer;
 use crate::round::salt::salt_model;
 use crate::round::{check_header, model_field};
 use crate::wire::message::Message;
@@ -26,7 +25,7 @@ impl AggregatorJob {
         &mut self,
         cx: &Context<'_>,
         join: &Signed<Join>,
-        offer: JoinOffer,
+        tag_key: Option<Hash>,
     ) -> Result<Vec<AggregatorOutput>, Rejection> {
         let claimed = join.peek()?;
         let join = join.verify(&claimed.entry.verify)?;
@@ -37,7 +36,7 @@ impl AggregatorJob {
         join.check(&self.charter.manifest)?;
         self.check_named(&entry.party)?;
         self.check_not_excluded(&entry.party)?;
-        self.offers.note_party(&entry.party, offer);
+        self.offers.note_party(&entry.party, tag_key);
         match self.parties.get(&entry.party) {
             Some(known) if known.entry.epoch > entry.epoch => {
                 return Err(Rejection::new(Code::LabelReuse, "these keys were rotated away"));
@@ -189,8 +188,7 @@ impl AggregatorJob {
             outputs.extend(self.finish(cx, Outcome::Done));
             return outputs;
         }
-        // Key holders check the model too, whether or not they are invited.
-        let salt = self.offers.salt_for(self.parties.keys());
+        let salt = self.offers.salt();
         let tag_key = self.offers.tag_key_for(roster.iter().map(|entry| &entry.party));
         let tag_key = tag_key.filter(|_| self.charter.manifest.allows_tags());
         let model = salt_model(salt, purpose, self.state, previous);

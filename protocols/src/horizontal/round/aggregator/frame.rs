@@ -24,6 +24,7 @@ impl From<aggregator::JobEvent> for AggregatorEvent {
             }
             aggregator::JobEvent::Wake => Self::Wake,
             aggregator::JobEvent::Cancel => Self::Cancel,
+            aggregator::JobEvent::Fail(why) => Self::Fail(why),
         }
     }
 }

@@ -29,7 +29,6 @@ mod status;
 use inviting::Paces;
 
 #[doc(hidden)]
-pub use super::offers::JoinOffer;
 pub use crate::job::Outcome;
 pub use status::{Holding, RoundStatus};
 
@@ -121,6 +120,8 @@ pub enum AggregatorEvent {
     },
     /// The operator ends the job.
     Cancel,
+    /// The job is unsafe to continue.
+    Fail(Rejection),
 }
 
 /// An output of this machine.
@@ -271,11 +272,6 @@ impl Stored for AggregatorJob {
     const SINCE_5: usize = 3;
     const LOADED_RECORD: Option<&'static str> = Some(JOIN_OFFERS);
 
-    fn has_extensions(&self) -> bool {
-        let headers = self.attempt().into_iter().flat_map(|attempt| attempt.headers.values());
-        headers.into_iter().any(|header| header.signed().is_extended())
-    }
-
     fn archive(&mut self) -> Vec<Record> {
         let models = core::mem::take(&mut self.opened_models).into_iter();
         let mut records: Vec<Record> =
@@ -408,22 +404,23 @@ impl AggregatorJob {
                 return next.opened(cx, label, outcome).map(|o| (next, o));
             }
             AggregatorEvent::Cancel => Ok(next.finish(cx, Outcome::Cancelled)),
+            AggregatorEvent::Fail(why) => Ok(next.finish(cx, Outcome::Failed(why))),
         };
         Ok(settled(self, next, outcome))
     }
 
-    /// Handles the [`Message::Join`] of a party that has made an offer beside it.
+    /// Handles the [`Message::Join`] of a party that has named its key for tags beside it.
     #[doc(hidden)]
     #[must_use]
-    pub fn join_with_offer(
+    pub fn join_with_tag_key(
         self,
         cx: &Context<'_>,
         join: &Signed<Join>,
-        offer: JoinOffer,
+        tag_key: Option<Hash>,
     ) -> (Self, Vec<AggregatorOutput>) {
         let mut next = self.clone();
         next.renew_waits(cx);
-        let outcome = next.join(cx, join, offer);
+        let outcome = next.join(cx, join, tag_key);
         settled(self, next, outcome)
     }
 
@@ -433,7 +430,7 @@ impl AggregatorJob {
         message: Message,
     ) -> Result<Vec<AggregatorOutput>, Rejection> {
         match message {
-            Message::Join(join) => self.join(cx, &join, JoinOffer::default()),
+            Message::Join(join) => self.join(cx, &join, None),
             Message::Submit(header) => self.submit(cx, &header),
             Message::Approval(approval) => self.approval(cx, &approval),
             Message::Promise(promise) => self.promise(cx, &promise),

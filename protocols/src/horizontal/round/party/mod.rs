@@ -289,10 +289,6 @@ impl Stored for PartyJob {
     const SINCE_1: usize = 4;
     const SINCE_3: usize = 4;
 
-    fn has_extensions(&self) -> bool {
-        matches!(&self.phase, PartyPhase::Sent(sent) if sent.header.signed().is_extended())
-    }
-
     fn archive(&mut self) -> Vec<Record> {
         core::mem::take(&mut self.plaintexts).iter().map(Record::submitted).collect()
     }

@@ -34,7 +34,7 @@ pub(super) fn admit(
     begin: &Signed<CheckedBegin>,
 ) -> Result<(CheckedBegin, ComputeKey, CheckedRound), Rejection> {
     let manifest = job.manifest();
-    check_place(manifest, (place, identity), true)?;
+    check_place(manifest, (place, identity))?;
     let begin = CheckedBegin::clone(&*begin.verify(&manifest.aggregator)?);
     let set = find_release(job, begin.label.fields.label(manifest))?;
     let round = CheckedRound::of_label(manifest, &begin.label, set.submitted_bytes())?;

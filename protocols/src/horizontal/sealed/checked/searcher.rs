@@ -49,7 +49,7 @@ impl CheckedSearcher {
     ) -> Result<(Self, Vec<u8>), Rejection> {
         let (manifest, (begin, set, round)) = (job.manifest(), admit(job, (0, identity), begin)?);
         check_unopened(opened, set.round)?;
-        let name = &check_place(manifest, (0, identity), true)?[0].name;
+        let name = &check_place(manifest, (0, identity))?[0].name;
         let offer = (&begin.exchange, &*begin.ciphertexts[0], &begin.dealer);
         let (run, nonce, secrets) =
             agree_as_searcher((manifest, identity), offer, |nonce| begin.run(nonce), rng)?;

@@ -49,7 +49,8 @@ async fn sums(
     meanwhile: impl AsyncFnMut(&mut ReplicaWorld, &[WatchedRound]) -> Result<()>,
 ) -> Result<()> {
     let table = SumTable { dim: dim as u64, rounds: u32::try_from(rounds)?, max_abs: 10_000 };
-    let job = JobSpec { quorum: 3, grace_seconds: 30.0, ..JobSpec::of_sum("sums", 4, table) };
+    let job =
+        JobSpec { quorum: 3, straggler_grace_seconds: 30.0, ..JobSpec::of_sum("sums", 4, table) };
     let job = world.create(&job).await?;
     let value = |bank: usize, round: usize, at: usize| {
         i64::try_from((at * 31 + round * 7 + bank * 1000) % 5000).unwrap()

@@ -15,6 +15,8 @@ use quorate_protocols::sealed::checked::{
 };
 use quorate_protocols::sealed::{OpenRun, SearchRequest};
 
+use quorate_protocols::workload::BoostSpec;
+
 use super::super::scenario::{ALL, Scenario};
 use super::stage::{SearchStage, prepare_job, trees};
 use super::{expect, text};
@@ -40,7 +42,7 @@ pub const LATER_CHECKS: [(LaterCheck, Scenario); 15] = [
     (LaterCheck::OutputSalt, outputs_without_an_opening),
     (LaterCheck::RequireChecked, || {
         fail_if(
-            SearchStage::unchecked()?.honest.lab.manifest.is_verifiable(),
+            prepare_job(5, "", BoostSpec { edition: 5, ..trees() }).lab.manifest.is_verifiable(),
             "a strict party joins",
         )
     }),

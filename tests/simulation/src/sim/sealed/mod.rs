@@ -3,14 +3,14 @@
 mod checked;
 mod stage;
 
-use quorate_crypto::kem::CIPHERTEXT_BYTES;
 use quorate_crypto::keys::Identity;
-use quorate_crypto::sum::Label;
 use quorate_protocols::checks::Check;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::encapsulation::EncapsulationKey;
-use quorate_protocols::sealed::{self, Begin, RunProgress, SearchRequest, check_sealed_policy};
+use quorate_protocols::round::messages::RoundFields;
+use quorate_protocols::sealed::checked::{CheckedBegin, OpenedLabel, SearchTerms};
+use quorate_protocols::sealed::{self, RunProgress, SearchRequest, check_sealed_policy};
 use quorate_protocols::wire::{Signed, decode};
 use quorate_protocols::workload::{BoostSpec, Workload};
 
@@ -20,24 +20,18 @@ use stage::{SearchStage, trees};
 use super::scenario::Scenario;
 
 /// Each attack, with the check that stops it.
-pub const CHECKS: [(Check, Scenario); 11] = [
-    (Check::SealedKey, || in_both_editions(a_histogram_from_the_keys)),
-    (Check::StepOnce, || in_both_editions(two_answers_to_one_step)),
-    (Check::FreshRun, || in_both_editions(the_same_masks_after_a_restart)),
-    (Check::RunBinding, two_dealings_under_one_seed),
+pub const CHECKS: [(Check, Scenario); 10] = [
+    (Check::SealedKey, || a_histogram_from_the_keys(SearchStage::checked(5, "")?)),
+    (Check::StepOnce, || two_answers_to_one_step(SearchStage::checked(5, "")?)),
+    (Check::FreshRun, || the_same_masks_after_a_restart(SearchStage::checked(5, "")?)),
     (Check::RunBinding, checked::two_dealings_under_one_seed),
-    (Check::OneSearch, || in_both_editions(two_results_of_one_round)),
+    (Check::OneSearch, || two_results_of_one_round(SearchStage::checked(5, "")?)),
     (Check::SealedShape, more_outputs_than_nodes),
     (Check::SealedPolicy, a_second_job_over_the_table),
     (Check::Signature, a_run_of_an_outsider),
     (Check::Signature, a_key_of_the_aggregator_as_the_dealers),
     (Check::Signature, checked::a_nonce_of_the_aggregator),
 ];
-
-fn in_both_editions(attack: fn(SearchStage) -> Result<(), String>) -> Result<(), String> {
-    attack(SearchStage::unchecked()?)?;
-    attack(SearchStage::checked(5, "")?)
-}
 
 fn text(rejection: Rejection) -> String {
     rejection.to_string()
@@ -85,18 +79,6 @@ fn the_same_masks_after_a_restart(mut stage: SearchStage) -> Result<(), String> 
     if name_run()? == name_run()? { Err("two runs have the same seeds".into()) } else { Ok(()) }
 }
 
-/// The aggregator asks the dealer again with the same nonce and another key, and so with other masks of its own.
-fn two_dealings_under_one_seed() -> Result<(), String> {
-    let mut stage = SearchStage::unchecked()?;
-    let (nonce, first, second) = ([7; CIPHERTEXT_BYTES], stage.terms(), stage.terms());
-    let others =
-        [second, Begin { nodes: 1, ..first.clone() }, Begin { candidates: 1, ..first.clone() }];
-    match others.iter().any(|other| other.run(&nonce) == first.run(&nonce)) {
-        true => Err("the searcher's seed does not depend on all terms of its run".into()),
-        false => Ok(()),
-    }
-}
-
 /// The aggregator opens a run before its last step, and begins another run after a whole one.
 fn two_results_of_one_round(mut stage: SearchStage) -> Result<(), String> {
     stage.search(9).map_err(text)?;
@@ -111,49 +93,48 @@ fn two_results_of_one_round(mut stage: SearchStage) -> Result<(), String> {
     expect(stage.search_and_open(), Code::Released)
 }
 
-/// The aggregator declares every candidate a node, to get a value of each. It also asks each authority to play the other's part.
+/// The aggregator declares more nodes than the uploads have, to get further values, or another unit. It also asks the dealer to play
+/// the searcher.
 fn more_outputs_than_nodes() -> Result<(), String> {
-    let mut stage = SearchStage::unchecked()?;
+    let mut stage = SearchStage::checked(5, "")?;
     let honest = stage.terms();
-    let begin = stage.sign(Begin { nodes: 40, candidates: 1, ..honest.clone() });
-    expect(stage.ask(SearchRequest::Begin(begin.clone())), Code::WrongLength)?;
-    expect(
-        stage.ask(SearchRequest::Deal { begin, nonce: vec![0; CIPHERTEXT_BYTES], part: 0 }),
-        Code::WrongLength,
-    )?;
-    let Workload::Boost(trees) = &stage.honest.lab.manifest.workload else {
-        unreachable!("the stage trains trees")
+    let mut begin_with = |label: OpenedLabel| {
+        let begin = stage.sign(CheckedBegin { label, ..honest.clone() });
+        stage.ask(SearchRequest::BeginChecked(begin))
     };
-    for dropped_bits in [honest.dropped_bits - 1, trees.pair_bits + 1] {
-        let begin = stage.sign(Begin { dropped_bits, ..honest.clone() });
-        expect(stage.ask(SearchRequest::Begin(begin)), Code::Malformed)?;
+    // The label binds the terms, so the parties would have to agree to them.
+    let terms = SearchTerms { nodes: 40, ..honest.label.terms };
+    expect(begin_with(OpenedLabel { terms, ..honest.label }), Code::CheckFailed)?;
+    let fields = RoundFields { attempt: 9, ..honest.label.fields };
+    expect(begin_with(OpenedLabel { fields, ..honest.label }), Code::NotFrozen)?;
+    // The layout rejects them even then.
+    expect(stage.write_tags(terms), Code::WrongLength)?;
+    for dropped_bits in [honest.label.terms.dropped_bits - 1, u8::MAX] {
+        expect(
+            stage.write_tags(SearchTerms { dropped_bits, ..honest.label.terms }),
+            Code::Malformed,
+        )?;
     }
-    let begin = stage.sign(Begin { label: Label([1; 32]), ..honest.clone() });
-    expect(stage.ask(SearchRequest::Begin(begin)), Code::NotFrozen)?;
     stage.honest.authorities.swap(0, 1);
     stage.honest.lab.authorities.swap(0, 1);
     let begin = stage.sign(honest);
-    expect(stage.ask(SearchRequest::Begin(begin.clone())), Code::WrongState)?;
-    expect(
-        stage.ask(SearchRequest::Deal { begin, nonce: vec![0; CIPHERTEXT_BYTES], part: 0 }),
-        Code::WrongState,
-    )
+    expect(stage.ask(SearchRequest::BeginChecked(begin)), Code::WrongState)
 }
 
 /// Somebody else begins a run, whose opening would leave the round without a result.
 fn a_run_of_an_outsider() -> Result<(), String> {
-    let mut stage = SearchStage::unchecked()?;
+    let mut stage = SearchStage::checked(5, "")?;
     let begin = Signed::sign(stage.terms(), &Identity::from_bytes(&[9; 64])).signed().clone();
-    expect(stage.ask(SearchRequest::Begin(begin)), Code::BadSignature)
+    expect(stage.ask(SearchRequest::BeginChecked(begin)), Code::BadSignature)
 }
 
 /// The aggregator asks the searcher to encapsulate to its own key, so that only X25519 would protect the searcher's masks.
 fn a_key_of_the_aggregator_as_the_dealers() -> Result<(), String> {
-    let mut stage = SearchStage::unchecked()?;
+    let mut stage = SearchStage::checked(5, "")?;
     let dealer = EncapsulationKey::sign(&stage.honest.lab.aggregator);
-    let terms = Begin { dealer, ..stage.terms() };
+    let terms = CheckedBegin { dealer, ..stage.terms() };
     let begin = stage.sign(terms);
-    expect(stage.ask(SearchRequest::Begin(begin)), Code::BadSignature)
+    expect(stage.ask(SearchRequest::BeginChecked(begin)), Code::BadSignature)
 }
 
 /// A creator asks for exact trees over a table, or for sealed trees that are fine enough to show rows.
@@ -180,18 +161,16 @@ fn a_second_job_over_the_table() -> Result<(), String> {
 /// # Panics
 /// If a receiver panics, or the aggregator takes the bytes for a dealing.
 pub fn read_bytes(bytes: &[u8]) {
-    for stage in [SearchStage::unchecked(), SearchStage::checked(5, "")] {
-        let mut stage = stage.expect("an honest round");
-        let _ = sealed::read_result(&stage.honest.lab.manifest, 0, bytes);
-        assert!(stage.check_certificate(bytes).is_err() || !stage.honest.lab.manifest.is_checked());
-        let (start, begin) = stage.start();
-        stage.ask(begin).expect("an honest request");
-        if let Ok(request) = decode::<SearchRequest>(bytes) {
-            let _ = stage.ask(request);
-        }
-        if let Ok(RunProgress::Ask(run, _)) = start.take_answer(bytes) {
-            assert!(run.take_answer(bytes).is_err());
-        }
+    let mut stage = SearchStage::checked(5, "").expect("an honest round");
+    let _ = sealed::read_result(&stage.honest.lab.manifest, 0, bytes);
+    assert!(stage.check_certificate(bytes).is_err());
+    let (start, begin) = stage.start();
+    stage.ask(begin).expect("an honest request");
+    if let Ok(request) = decode::<SearchRequest>(bytes) {
+        let _ = stage.ask(request);
+    }
+    if let Ok(RunProgress::Ask(run, _)) = start.take_answer(bytes) {
+        assert!(run.take_answer(bytes).is_err());
     }
 }
 
@@ -210,11 +189,9 @@ mod tests {
 
     #[test]
     fn no_damaged_request_makes_a_receiver_panic() {
-        let mut stage = SearchStage::unchecked().unwrap();
-        let mut requests = stage.search(3).unwrap().1;
-        let checked = SearchStage::checked(5, "").unwrap().search(usize::MAX).unwrap().1;
-        requests
-            .extend(checked.into_iter().filter(|own| !matches!(own, SearchRequest::Step { .. })));
+        let mut stage = SearchStage::checked(5, "").unwrap();
+        let mut requests = stage.search(usize::MAX).unwrap().1;
+        requests.retain(|request| !matches!(request, SearchRequest::Step { number: 2.., .. }));
         for request in &requests {
             let original = encode(request);
             read_bytes(&original);

@@ -5,16 +5,20 @@ use std::sync::Arc;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::{NodeHints, NodeNoise, SplitRule};
+use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::{Label, Ring};
+use quorate_crypto::tag::TagKey;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::round::messages::{BlobRef, ResultRecord, RoundFields};
-use quorate_protocols::sealed::checked::{self, CheckedStart, FailedCheck, OpenedLabel};
+use quorate_protocols::sealed::checked::{
+    self, CheckedBegin, CheckedStart, FailedCheck, OpenedLabel,
+};
 use quorate_protocols::sealed::{
-    self, AggregatorHalves, AggregatorStart, Begin, MaskedSum, OpenedSearch, RunProgress,
-    SearchRequest, SearchRun, SearcherRun,
+    self, AggregatorHalves, MaskedSum, OpenedSearch, RunProgress, SearchRequest, SearchRun,
+    SearcherRun,
 };
 use quorate_protocols::wire::{Body, Name, Signed, encode};
 use quorate_protocols::workload::{
@@ -71,11 +75,7 @@ pub(super) fn prepare_job(seed: u64, title: &str, trees: BoostSpec) -> HonestSid
 }
 
 impl SearchStage {
-    pub(super) fn unchecked() -> Result<Self, String> {
-        Self::new(prepare_job(5, "", BoostSpec { edition: 5, ..trees() }))
-    }
-
-    /// Returns a round of edition 6, whose splits are exact.
+    /// Returns a round without noise on its sums, which would hide that the values lack theirs. No service runs one.
     pub(super) fn with_exact_splits(seed: u64) -> Result<Self, String> {
         Self::new(prepare_job(seed, "", BoostSpec { edition: 6, ..trees() }))
     }
@@ -168,9 +168,6 @@ impl SearchStage {
     /// Returns whether a result is that of the rule, with the noise that follows from all servers' keys.
     pub(super) fn is_honest(&self, result: &[u8]) -> bool {
         let Lab { manifest, aggregator, authorities, .. } = &self.honest.lab;
-        if !manifest.is_checked() {
-            return self.has_exact_values(result);
-        }
         let keys = [aggregator, &authorities[0].identity, &authorities[1].identity];
         let sum = (&self.honest.model, &self.add_uploads());
         sealed::open_in_clear(manifest, (0, self.label), sum, keys) == Ok(self.read(result))
@@ -202,17 +199,11 @@ impl SearchStage {
             run.ok_or_else(|| Rejection::new(Code::UnknownRound, "no such run"))
         };
         let (run, answer) = match request {
-            SearchRequest::Begin(begin) => {
-                SearcherRun::begin(state, searcher, &begin, &mut self.rng)?
-            }
             SearchRequest::BeginChecked(begin) => {
-                SearcherRun::begin_checked(state, searcher, &begin, &mut self.rng)?
+                SearcherRun::begin(state, searcher, &begin, &mut self.rng)?
             }
             SearchRequest::Step { run, number, sealed } => take_run(run)?.step(number, sealed)?,
             SearchRequest::Key => return Ok(encode(&EncapsulationKey::sign(searcher))),
-            SearchRequest::Deal { begin, nonce, part } => {
-                return sealed::deal(&jobs[1], &keys[1].identity, (&begin, &nonce), part);
-            }
             SearchRequest::DealChecked(request) => {
                 let (answer, dealt) = checked::deal_part(&jobs[1], &keys[1].identity, &request)?;
                 self.dealt = Some(dealt);
@@ -245,28 +236,28 @@ impl SearchStage {
             Signed::sign(EncapsulationKey(identity.encapsulation_key()), identity)
         });
         let sum = Arc::clone(&self.sum);
-        let begun = match self.honest.find_terms(0) {
-            None => AggregatorStart::begin(sum, self.label, (aggregator, &keys), &mut self.rng),
-            Some(terms) => {
-                let label =
-                    OpenedLabel { fields: self.fields, model: self.honest.model.hash(), terms };
-                let own = (Arc::new(Identity::from_bytes(aggregator.to_bytes().expose())), &keys);
-                CheckedStart::begin(
-                    (manifest, sum),
-                    (label, self.list_members()),
-                    own,
-                    &mut self.rng,
-                )
-            }
-        };
+        let terms = self.honest.find_terms(0).expect("checked trees");
+        let label = OpenedLabel { fields: self.fields, model: self.honest.model.hash(), terms };
+        let own = (Arc::new(Identity::from_bytes(aggregator.to_bytes().expose())), &keys);
+        let begun =
+            CheckedStart::begin((manifest, sum), (label, self.list_members()), own, &mut self.rng);
         let Ok(RunProgress::Ask(run, request)) = begun else { unreachable!("honest keys") };
         (run, request)
     }
 
-    /// Returns the terms of an honest run of edition 5.
-    pub(super) fn terms(&mut self) -> Begin {
-        let SearchRequest::Begin(begin) = self.start().1 else { unreachable!("edition 5") };
+    /// Returns the terms of an honest run.
+    pub(super) fn terms(&mut self) -> CheckedBegin {
+        let SearchRequest::BeginChecked(begin) = self.start().1 else {
+            unreachable!("the first request")
+        };
         begin.peek().expect("our own request")
+    }
+
+    /// Lays a party's plaintext out by these terms, as every role does.
+    pub(super) fn write_tags(&self, terms: checked::SearchTerms) -> Result<(), Rejection> {
+        let mut plaintext = self.honest.lab.plaintext(0, 0, self.honest.model.hash());
+        let key = TagKey::of_search(&[Secret::new([1; 32]), Secret::new([2; 32])]);
+        terms.write_tags((&self.honest.lab.manifest, 0, self.label), &key, &mut plaintext)
     }
 
     pub(super) fn sign<T: Body>(&self, body: T) -> Signed<T> {

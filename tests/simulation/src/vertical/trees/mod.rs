@@ -11,7 +11,7 @@ use quorate_crypto::fe::keystream::add;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::psi::TAG_BYTES;
-use quorate_crypto::sum::{Label, Nonce, Ring};
+use quorate_crypto::sum::{Label, Ring};
 use quorate_protocols::fedv::aggregator::{VerticalAggregatorEvent, VerticalAggregatorJob};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next, tags_header};
 use quorate_protocols::fedv::authority::VerticalAuthorityJob;
@@ -343,7 +343,7 @@ impl TreeWorld {
                 }
                 Output::Work(work) => {
                     let outcome = Ok(fake_blob(self.plan.classes.len() * TAG_BYTES));
-                    self.at_aggregator(VerticalAggregatorEvent::Intersected {
+                    self.at_aggregator(VerticalAggregatorEvent::CommonStored {
                         label: work.label,
                         outcome,
                     });
@@ -368,20 +368,15 @@ impl TreeWorld {
         let party = &self.parties[index];
         let own = self.participant(index);
         let count = u32::try_from(self.plan.classes.len()).unwrap();
-        let messages = match align::next(&own, &party.entry, count, &self.aggregator.1.view(own.me))
-            .unwrap()
-        {
+        let (view, uploads) = (self.aggregator.1.view(own.me), self.aggregator.1.list_transfer());
+        let common = fake_blob(count as usize * TAG_BYTES);
+        let has_offered = uploads.iter().any(|header| header.peek().unwrap().party == *own.me);
+        let messages = match align::next(&own, &party.entry, count, &view).unwrap() {
             Next::Wait => Vec::new(),
-            Next::Send(messages) => messages,
-            Next::Tags(tags) => {
-                let list = fake_blob(count as usize * TAG_BYTES);
-                vec![Message::Submit(tags_header(
-                    &own,
-                    &party.entry,
-                    tags.label,
-                    Nonce([0; 16]),
-                    list,
-                ))]
+            Next::Send(messages) if has_offered => messages,
+            Next::Send(_) | Next::Tags(_) => {
+                align::announce_due_uploads((&own, &party.entry), (&view, &uploads), common)
+                    .unwrap()
             }
             Next::Align(tags, _) => {
                 let cx =

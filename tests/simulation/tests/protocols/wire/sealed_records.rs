@@ -1,7 +1,7 @@
 //! Pins the bytes of the records of sealed jobs, which a later version must still read.
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::sealed::{AggregatorHalves, OpenedSearch};
+use quorate_protocols::sealed::OpenedSearch;
 use quorate_protocols::wire::{decode_own, encode};
 use quorate_protocols::workload::{
     Boost, BoostNode, BoostSpec, BoostSplit, BoostTree, ModelState, Schema, Workload,
@@ -13,15 +13,6 @@ fn a_stored_opened_search_is_read_and_written_unchanged() {
     let opened = OpenedSearch { round: 300, run: Hash([7; 32]), halves: (1..=8).collect() };
     assert_eq!(decode_own::<OpenedSearch>(&stored).unwrap(), opened);
     assert_eq!(encode(&opened), stored);
-}
-
-#[test]
-fn stored_search_halves_are_read_and_written_unchanged() {
-    let stored = [&[7; 32][..], &[2, 5, 0x80, 0x02]].concat();
-    let halves = AggregatorHalves::from_record(&stored).unwrap();
-    let searchers = [3u64.to_le_bytes(), 1u64.to_le_bytes()].concat();
-    assert_eq!((halves.run, halves.combine(&searchers).unwrap()), (Hash([7; 32]), vec![6, 257]));
-    assert_eq!(halves.to_record(), stored);
 }
 
 /// The name is the key of a party's record `sealed-model`. With another name, the party would refuse to continue its own model.

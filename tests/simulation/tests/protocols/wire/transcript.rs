@@ -6,9 +6,7 @@ use quorate_crypto::sum::{PadSuite, Ring};
 use quorate_crypto::tag::{TAG_BYTES, Tag};
 use quorate_protocols::machine::{Output, Peer};
 use quorate_protocols::rejection::{Code, Rejection};
-use quorate_protocols::round::aggregator::{
-    AggregatorEvent, AggregatorJob, JoinOffer, OpenedSumRef,
-};
+use quorate_protocols::round::aggregator::{AggregatorEvent, AggregatorJob, OpenedSumRef};
 use quorate_protocols::round::authority::{AuthorityEvent, AuthorityWork};
 use quorate_protocols::round::encapsulation::EncapsulationKey;
 use quorate_protocols::round::messages::{BlobRef, Message, RoundOpen};
@@ -230,8 +228,8 @@ fn record_round() -> String {
         let join = round.stage.parties[party].join_message(&cx, keys.certificates.clone());
         let Message::Join(join) = join else { panic!("no join: {join:?}") };
         let cx = context(round.stage.now_ms, &round.stage.lab.aggregator, &mut rng);
-        let offer = JoinOffer { accepts_salt: true, tag_key: Some(tag_key.id()) };
-        round.aggregator = round.aggregator.clone().join_with_offer(&cx, &join, offer).0;
+        let offer = Some(tag_key.id());
+        round.aggregator = round.aggregator.clone().join_with_tag_key(&cx, &join, offer).0;
     }
     let open = round.aggregator.open_round().unwrap().signed().clone();
     round.note_signed("open", &open);

@@ -1,22 +1,20 @@
-//! Implements what `format = 2` means for noise, validation rows and audits.
-//!
-//! Each rule rewrites keys that released aggregators know, so the job runs on them too.
+//! Writes into a job what its manifest has no field for: how validation rows are chosen, that the owners limit a data set, and
+//! that an audit reveals no figures of one party.
 
 use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{FullAuditSpec, JobTerms, Workload};
 
 use super::resolved::Job;
-use crate::legacy::validation::seed_validation_by_values;
+use crate::encoding::validation::seed_validation_by_values;
 
 /// Keeps a computed multiplier large enough if a JSON parser rounds it down.
 const MULTIPLIER_MARGIN: f64 = 1.0 + 1e-9;
 
 impl Job {
-    /// Rewrites the job so that it has the same meaning without `format = 2`. Its kind of trees
-    /// must be chosen.
-    pub(super) fn apply_current_format(&mut self) -> Result<(), Rejection> {
-        let holds_out = self.general.held_out.is_some();
+    /// Applies these rules. The job's kind of trees must be chosen.
+    pub(super) fn apply_conventions(&mut self) -> Result<(), Rejection> {
+        let holds_out = self.general.validation_fraction.is_some();
         match &mut self.workload {
             Workload::Audit(audit) => {
                 self.workload = FullAuditSpec { workload: audit.clone() }.into()
@@ -80,18 +78,17 @@ mod tests {
     use quorate_protocols::workload::{AuditSpec, AuditedTraining, DEFAULT_CODE, Packed};
 
     use super::*;
-    use crate::job::{JobFile, JobSpec, job_examples};
+    use crate::job::{JobSpec, job_examples};
 
     const SCHEMA: &str = "schema = { target = 't', classes = ['0', '1'], columns = [{ name = 'x', kind = { category = { levels = ['a'] } } }] }";
 
-    fn read(keys: &str) -> JobFile {
-        JobFile::read(&format!("title = 't'\nmax_parties = 3\nquorum = 3\n{keys}")).unwrap()
+    fn read(keys: &str) -> JobSpec {
+        JobSpec::read(&format!("title = 't'\nmax_parties = 3\nquorum = 3\n{keys}")).unwrap()
     }
 
     /// Passes the job to an aggregator as a client does.
-    fn submit(mut job: JobFile) -> Result<Manifest, Rejection> {
-        job.settle_sealing(false)?;
-        let request = serde_json::to_string(&job.into_spec()?).unwrap();
+    fn submit(job: JobSpec) -> Result<Manifest, Rejection> {
+        let request = serde_json::to_string(&job).unwrap();
         let (name, verify) = (Name::new("a").unwrap(), VerifyKey([1; 32]));
         let key =
             AuthorityKey { name: name.clone(), epoch: 0, verify, exchange: ExchangeKey([1; 32]) };
@@ -103,16 +100,13 @@ mod tests {
     fn a_job_spends_its_own_epsilon_and_sets_no_total() {
         let mut count = 0;
         for (name, text) in job_examples() {
-            let mut job = JobFile::read(text).unwrap();
-            let Some(table) = &mut job.spec.privacy else { continue };
+            let mut job = JobSpec::read(text).unwrap();
+            let Some(table) = &mut job.privacy else { continue };
             (table.epsilon, table.noise_multiplier) = (3.0, None);
-            for (format, total) in [(1, 3.0), (2, 999_999.5)] {
-                job.newer.format = Some(format);
-                let manifest = submit(job.clone()).unwrap();
-                let spent = manifest.epsilon().unwrap().0;
-                assert!((2.9999..=3.0).contains(&spent), "{name}: {spent}");
-                assert_eq!(manifest.privacy.noise().unwrap().epsilon, total, "{name}");
-            }
+            let manifest = submit(job).unwrap();
+            let spent = manifest.epsilon().unwrap().0;
+            assert!((2.9999..=3.0).contains(&spent), "{name}: {spent}");
+            assert_eq!(manifest.privacy.noise().unwrap().epsilon, 999_999.5, "{name}");
             count += 1;
         }
         assert!(count > 4, "{count}");
@@ -131,13 +125,11 @@ mod tests {
     }
 
     #[test]
-    fn only_new_jobs_with_validation_rows_get_a_marked_seed() {
+    fn only_jobs_with_validation_rows_get_a_marked_seed() {
         for table in ["[train]\nmodel = { logistic = { l2 = 0.1 } }", "[boost]"] {
-            for (general, expected) in [
-                ("validation_fraction = 0.2", 7),
-                ("format = 2", 7),
-                ("format = 2\nvalidation_fraction = 0.2", seed_validation_by_values(7)),
-            ] {
+            for (general, expected) in
+                [("", 7), ("validation_fraction = 0.2", seed_validation_by_values(7))]
+            {
                 let job = read(&format!("{general}\n{table}\nseed = 7\n{SCHEMA}"));
                 let seed = match submit(job).unwrap().workload {
                     Workload::Boost(trees) => trees.seed,
@@ -172,9 +164,7 @@ mod tests {
             max_rows: 1000,
         };
         let mut job = read("");
-        job.spec.audit = Some(audit.clone());
-        assert_eq!(submit(job.clone()).unwrap().workload, audit.clone().into());
-        job.newer.format = Some(2);
+        job.audit = Some(audit.clone());
         assert_eq!(submit(job).unwrap().workload, FullAuditSpec { workload: audit }.into());
     }
 }

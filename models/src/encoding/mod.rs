@@ -2,6 +2,4 @@
 //!
 //! Their bytes must stay, but only this module knows them. Other code gets typed answers.
 
-pub(crate) mod carried;
-pub(crate) mod request;
 pub(crate) mod validation;
