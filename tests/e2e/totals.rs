@@ -122,7 +122,11 @@ async fn a_role_without_the_wire_version_is_told_who_must_upgrade() -> Result<()
     for (request, version, remedy) in [
         (other.post(format!("{authority}/v1/enrollments")), None, "upgrade the caller"),
         (other.post(format!("{authority}/v1/jobs")), None, "upgrade the caller"),
-        (other.get(format!("{aggregator}/v1/jobs/{job}/view")), None, "upgrade the caller"),
+        (
+            other.get(format!("{aggregator}/v1/jobs/{job}/vertical/view")),
+            None,
+            "upgrade the caller",
+        ),
         (
             other.post(format!("{authority}/v1/jobs")),
             Some(WIRE_VERSION + 1),
@@ -181,12 +185,11 @@ async fn a_party_enters_no_attempt_without_a_tag() -> Result<()> {
     static SIGNER: OnceLock<Arc<Identity>> = OnceLock::new();
     fn remove_tag(bytes: &mut [u8]) -> Option<()> {
         let start = bytes.windows(4).position(|four| four == b"\r\n\r\n").map_or(0, |end| end + 4);
-        let body = bytes[start..].strip_prefix(&[TAGS_FIRST])?;
-        let ((tags, mut view), _) = decode_first::<(Vec<Option<Tag>>, PartyView)>(body).ok()?;
+        let (mut view, _) = decode_first::<PartyView>(&bytes[start..]).ok()?;
         let mut open = view.open.take()?.peek().ok()?;
         open.fields.key = Hash([0; 32]);
         view.open = Some(Signed::sign(open, SIGNER.get()?).signed().clone());
-        bytes[start..].copy_from_slice(&encode(&(TAGS_FIRST, tags, view)));
+        bytes[start..].copy_from_slice(&encode(&view));
         Some(())
     }
     let mut world = Deployment::one(None).await?;
@@ -264,7 +267,10 @@ async fn a_withheld_sum_makes_no_party_take_an_unconfirmed_model() -> Result<()>
     static SIGNED: LazyLock<TrainingGate> = LazyLock::new(TrainingGate::default);
     fn withhold(bytes: &mut [u8]) {
         hide(bytes, b"sum=true");
-        hide(bytes, b"/model/tags");
+        // The signed model arrives in place of the parties' tags.
+        if let Some(at) = bytes.windows(11).position(|window| window == b"/model/tags") {
+            bytes[at + 6] = b'?';
+        }
         let last = LAST_SUM.wait().as_bytes();
         if crate::sight::holds(bytes, last) {
             tokio::task::block_in_place(|| SIGNED.pass());

@@ -26,11 +26,19 @@ use crate::sight::{altered, holds};
 
 /// A round in which several trees grow.
 const ROUND: u32 = 5;
+/// A seed that already says that values choose the validation rows, so that the aggregator keeps it.
+const MARKED_SEED: u64 = 0xC07E7 << 32;
 
 /// Returns trees with far more bins than the table can fill.
 fn trees() -> Result<BoostSpec> {
     let schema = training(1, 1.0)?.train.context("the example trains")?.schema;
-    Ok(BoostSpec { trees: 5, depth: 3, pair_bits: 9, ..BoostSpec::default_for(schema) })
+    Ok(BoostSpec {
+        trees: 5,
+        depth: 3,
+        pair_bits: 9,
+        seed: MARKED_SEED,
+        ..BoostSpec::default_for(schema)
+    })
 }
 
 fn job_spec(trees: &BoostSpec) -> JobSpec {

@@ -128,7 +128,9 @@ pub(crate) async fn start_with(
 }
 
 pub(crate) async fn create(world: &Deployment, spec: VerticalSpec) -> Result<Hash> {
-    world.create(&JobSpec::of_workload("vertical", 3, Workload::Vertical(spec))).await
+    // Later editions also score the labelled rows, for the stacked model.
+    let job = JobSpec::of_workload("vertical", 3, Workload::Vertical(spec));
+    world.create(&JobSpec { vertical_edition: Some(1), ..job }).await
 }
 
 /// What the label holder scored is the sum over all parties' final weights, to the bit, and ranks the rows

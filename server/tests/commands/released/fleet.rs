@@ -113,8 +113,10 @@ impl ReleasedFleet {
     }
 
     pub(crate) fn last_sum(&self, job: &FleetJob) -> Result<Vec<i64>> {
-        let result: Value =
-            serde_json::from_str(&self.command(&["job", "--json", "result", &job.id]))?;
+        let round = (self.progress(job)?.0 - 1).to_string();
+        let result: Value = serde_json::from_str(
+            &self.command(&["job", "--json", "result", &job.id, "--round", &round]),
+        )?;
         Ok(serde_json::from_value(result["sum"].clone())?)
     }
 
