@@ -165,8 +165,10 @@ impl LocalTraining for PositionalTrainer {
         state: &ModelState,
     ) -> Result<Contribution> {
         let mut job = job.clone();
-        let Workload::Train(train) = &mut job.workload else { bail!("the job does not train") };
-        train.seed = 1;
+        let Workload::Evaluated(spec) = &mut job.workload else {
+            bail!("the job has no validation rows")
+        };
+        spec.train.seed = 1;
         self.0.contribution(&job, round, state)
     }
 

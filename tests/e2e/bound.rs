@@ -13,7 +13,6 @@ use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
 use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::rejection::Code;
-use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::round::bound::BoundRequest;
 use quorate_protocols::round::messages::{BlobRef, Join};
@@ -24,7 +23,7 @@ use crate::endings::training;
 use crate::harness::{
     Deployment, HTTP, HttpAnswer, PATIENCE, all_equal, get, logged, name, spec, until,
 };
-use crate::hostile::RawParty;
+use crate::hostile::{RawParty, count_upload_bytes, offer_tags};
 
 /// Trains honestly, and from round 2 on moves one weight by seven times the clip.
 struct UnboundedTrainer(CsvTrainer);
@@ -127,7 +126,7 @@ async fn a_party_gets_one_coin_per_label_and_cannot_upload_without_a_proof() -> 
         let certificates = vec![party.enrol(&world.authorities[0].url()).await?];
         let join = Join { manifest: job, entry: party.entry.clone(), certificates };
         let join = join.signed(&party.keys.identity).to_wire();
-        let answer = HttpAnswer::post(format!("{url}/parties"), join).await?;
+        let answer = HttpAnswer::post(format!("{url}/parties{}", offer_tags()), join).await?;
         ensure!(answer.status < 300, "{}", answer.code());
     }
     let view = format!("{url}/view?results=0&wait_ms=0");
@@ -140,7 +139,7 @@ async fn a_party_gets_one_coin_per_label_and_cannot_upload_without_a_proof() -> 
     let package = get(format!("{url}/package")).await?.bytes().await?;
     let manifest = decode::<JobPackage>(&package)?.manifest;
     let label = open.peek()?.fields.label(&manifest);
-    let len = manifest.step_bytes(0, STEP_SUBMIT)?;
+    let len = count_upload_bytes(&manifest)?;
     let ciphertext = vec![0; usize::try_from(len)?];
     let header = |root| parties[0].header(&manifest, label, BlobRef { len, root });
     let commit = |root| {

@@ -17,7 +17,7 @@ use crate::harness::{Deployment, HttpAnswer, get, name, spec, until};
 const PARTIES: [&str; 3] = ["p0", "p1", "p2"];
 
 /// Two rounds whose own budget has room for both.
-fn noised() -> JobSpec {
+pub(crate) fn noised() -> JobSpec {
     let privacy = PrivacyTable {
         unit: Unit::Record,
         mechanism: Mechanism::Gaussian,
@@ -102,7 +102,8 @@ async fn a_budget_is_not_escaped_by_exact_sums_or_another_name() -> Result<()> {
         Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
         other => bail!("{other:?}"),
     }
-    careful.join(world.create(&noised()).await?).await?;
+    let one_round = JobSpec { privacy: noised().privacy, ..spec(3, 3, 4, 1) };
+    careful.join(world.create(&one_round).await?).await?;
     Ok(())
 }
 
@@ -110,6 +111,7 @@ async fn a_budget_is_not_escaped_by_exact_sums_or_another_name() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn weak_noise_is_refused_in_new_jobs_only() -> Result<()> {
     let mut world = Deployment::one(None).await?;
+    world.set_limits(&PARTIES, 1000.0).await?;
     let mut weak = noised();
     let faint = |table| PrivacyTable { noise_multiplier: Some(0.5), epsilon: 1000.0, ..table };
     weak.privacy = weak.privacy.map(faint);
@@ -162,7 +164,7 @@ async fn run(world: &Deployment, job: Hash) -> Result<u32> {
 }
 
 /// What the authority's account of the data set says.
-async fn spent(world: &Deployment) -> Result<Spent> {
+pub(crate) async fn spent(world: &Deployment) -> Result<Spent> {
     let url = format!("{}/v1/budget?delta=1e-6", world.authorities[0].url());
     let mut all: Vec<Spent> = get(url).await?.error_for_status()?.json().await?;
     ensure!(all.len() == 1, "{all:?}");

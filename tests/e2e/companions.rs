@@ -432,6 +432,7 @@ async fn noise_hides_a_small_change_within_a_total_epsilon_of_ten_and_never_a_mo
     const NOISE: &str = "epsilon = 100.0\nnoise_multiplier = 0.85";
     let mut banks = Consortium::of(3).await?;
     ensure!(is_done(&banks.histogram(500, "").await?.1));
+    banks.world.set_limits(&["bank-0", "bank-1", "bank-2"], 100.0).await?;
     let mut month = Consortium::of(3).await?;
     ensure!(is_done(&month.histogram(500, "").await?.1));
     month.grow(&[0], 1, 400);

@@ -8,7 +8,9 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use quorate_client::accountant::open_accountant;
 use quorate_client::api::{JobSpec, JobStatus, SumTable};
+use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_client::party::{Party, PartyConfig, PartyError, SumResult};
 use quorate_client::ports::{self, world};
 use quorate_client::store::{Batch, Store, StoreError};
@@ -161,6 +163,26 @@ impl Deployment {
     /// One authority, as threshold jobs have it, with its own limit on what a data set may spend.
     pub(crate) async fn one(max_epsilon: Option<f64>) -> Result<Self> {
         Self::of(&[AcceptanceMinimums::default()], max_epsilon, true).await
+    }
+
+    /// Makes every authority and these stopped parties remember a limit, without requiring noise.
+    pub(crate) async fn set_limits(&mut self, parties: &[&str], epsilon: f64) -> Result<()> {
+        let set_limit = async |folder: &Path, data_set: Option<Name>| {
+            unlocked(folder).await?;
+            let store = Store::open(folder).await?;
+            open_accountant(&store, Some(epsilon), data_set, false).await?;
+            store.close().await;
+            anyhow::Ok(())
+        };
+        for party in parties {
+            set_limit(&self.config(party)?.store, Some(name(DEFAULT_DATA_SET))).await?;
+        }
+        for authority in &mut self.authorities {
+            authority.stop().await?;
+            set_limit(&authority.store, None).await?;
+            authority.restart().await?;
+        }
+        Ok(())
     }
 
     /// One authority behind a proxy that changes what passes, and the bytes that it has seen.

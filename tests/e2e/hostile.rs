@@ -7,6 +7,7 @@ use quorate_client::identity::StoredIdentity;
 use quorate_client::store::Batch;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::sum::{Label, Nonce};
+use quorate_crypto::tag::TAG_BYTES;
 use quorate_protocols::enrol::{Enroll, EnrollRequest, Enrolled};
 use quorate_protocols::job::{Manifest, RosterEntry, roster_root};
 use quorate_protocols::round::STEP_SUBMIT;
@@ -18,6 +19,17 @@ use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_protocols::workload::{Column, ColumnKind, Purpose, Schema, StatsSpec, Workload};
 
 use crate::harness::{Deployment, HttpAnswer, get, logged, name, spec};
+
+/// The query with which every [`RawParty`] joins, so that their attempts have tags.
+pub(crate) fn offer_tags() -> String {
+    format!("?tag_key={}", Hash([1; 32]))
+}
+
+/// Returns the length of a first round's upload.
+pub(crate) fn count_upload_bytes(manifest: &Manifest) -> Result<u64> {
+    let tag = if manifest.allows_tags() { TAG_BYTES as u64 } else { 0 };
+    Ok(manifest.step_bytes(0, STEP_SUBMIT)? + tag)
+}
 
 /// A party's keys, held by the test.
 pub(crate) struct RawParty {

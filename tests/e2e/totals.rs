@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result};
 use quorate_client::api::{AverageTable, JobSpec, PartyView};
 use quorate_client::identity::StoredIdentity;
 use quorate_client::party::{Party, PartyConfig, PartyError};
+use quorate_client::store::folder::records;
 use quorate_client::store::{Batch, Store};
 use quorate_client::trainer::CsvTrainer;
 use quorate_crypto::keys::Identity;
@@ -21,8 +22,11 @@ use quorate_protocols::workload::{BoostSpec, Workload};
 use quorate_runtime::services::wire_version::{OTHER_WIRE_VERSION, WIRE_HEADER, WIRE_VERSION};
 use quorate_simulation::sim::lab::bulk;
 
+use crate::budget::{noised, spent};
 use crate::endings::{ended, tables, training};
-use crate::harness::{Deployment, TrainingGate, all_equal, check_exact, get, name, spec, vector};
+use crate::harness::{
+    Deployment, TrainingGate, all_equal, check_exact, get, name, spec, unlocked, until, vector,
+};
 use crate::sight::altered;
 
 const DIM: u64 = 3;
@@ -202,6 +206,70 @@ async fn a_party_enters_no_attempt_without_a_tag() -> Result<()> {
     other.abort();
     let Err(PartyError::Refused(why)) = ended else { panic!("the party takes part") };
     assert!(why.code == Code::CheckSlot && why.detail.contains("round 0 has no tag"), "{why}");
+    Ok(())
+}
+
+/// Runs the first of a job's two rounds with noise, and stops the parties.
+async fn run_first_round(world: &Deployment) -> Result<Hash> {
+    let job = world.create(&noised()).await?;
+    let (gate, mut running) = (TrainingGate::default(), Vec::new());
+    let waiting = Arc::new(AtomicUsize::new(0));
+    for party in PARTIES {
+        let (gate, waiting) = (gate.clone(), Arc::clone(&waiting));
+        let pause = move |round| {
+            if round == 1 {
+                waiting.fetch_add(1, Ordering::SeqCst);
+                gate.pass();
+            }
+            Ok(())
+        };
+        running.push(world.sum(party, job, 4, pause).await?);
+    }
+    until(async || waiting.load(Ordering::SeqCst) == PARTIES.len()).await?;
+    running.iter().for_each(|run| run.abort());
+    gate.open();
+    for party in PARTIES {
+        unlocked(&world.config(party)?.store).await?;
+    }
+    Ok(job)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_with_an_untagged_round_ends_and_keeps_that_round_and_its_charge() -> Result<()> {
+    let mut world = Deployment::one(None).await?;
+    let job = run_first_round(&world).await?;
+    let sum = format!("{}/v1/jobs/{job}/results/0/chunks/0", world.aggregator.url());
+    let fetch_sum = async || anyhow::Ok(get(&sum).await?.error_for_status()?.bytes().await?);
+    let (released, charged) = (fetch_sum().await?, spent(&world).await?);
+    assert_eq!(charged.rounds, 1);
+
+    world.aggregator.restart().await?;
+    assert!(world.status(job).await?.outcome.is_none());
+    let tags = records(&world.aggregator_folder(), "sum-tag").await?;
+    let forget = tags.iter().fold(Batch::new(), |batch, (key, _)| batch.del_record("sum-tag", key));
+    world.aggregator.restart_after(forget).await?;
+    until(async || world.status(job).await.is_ok_and(|status| status.outcome.is_some())).await?;
+    let outcome = format!("{:?}", world.status(job).await?.outcome);
+    assert!(outcome.contains("Failed") && outcome.contains("without a tag"), "{outcome}");
+    assert_eq!(fetch_sum().await?, released);
+    let kept = spent(&world).await?;
+    assert_eq!((kept.rounds, kept.zcdp), (charged.rounds, charged.zcdp));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_party_that_took_an_untagged_total_enters_no_further_round() -> Result<()> {
+    let mut world = Deployment::one(None).await?;
+    let job = run_first_round(&world).await?;
+    // Earlier versions wrote neither record.
+    let id = job.to_string();
+    world.authorities[0].restart_after(Batch::new().del_record("tagged-job", &id)).await?;
+    let store = Store::open(&world.config("p0")?.store).await?;
+    store.commit(Batch::new().del_record("totals-verified", &id)).await?;
+    store.close().await;
+    let ended = world.sum("p0", job, 4, |_| Ok(())).await?.await?;
+    let Err(PartyError::Refused(why)) = ended else { panic!("the party takes part") };
+    assert!(why.code == Code::CheckSlot && why.detail.contains("without a tag"), "{why}");
     Ok(())
 }
 

@@ -8,14 +8,14 @@ use quorate_client::blob::{MissingChunks, UploadStart};
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, leaf_hash, root};
 use quorate_crypto::sum::Label;
 use quorate_protocols::job::{JobPackage, Manifest};
-use quorate_protocols::round::STEP_SUBMIT;
 use quorate_protocols::round::messages::{BlobRef, Join, Message, SubmitHeader};
 use quorate_protocols::wire::{Signed, decode};
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use crate::harness::{Deployment, HTTP, HttpAnswer, get, logged, spec, until};
-use crate::hostile::RawParty;
+use crate::hostile::{RawParty, count_upload_bytes, offer_tags};
 
 /// Coordinates of the job: ciphertexts of three chunks.
 const DIM: u64 = 300_000;
@@ -51,8 +51,11 @@ impl OpenRoundFixture {
             let entry = party.entry.clone();
             let join = Join { manifest: manifest.hash(), entry, certificates };
             let join = Signed::sign(join, &party.keys.identity).signed().clone();
-            let answer =
-                HttpAnswer::post(format!("{base}/parties"), Message::Join(join).to_wire()).await?;
+            let answer = HttpAnswer::post(
+                format!("{base}/parties{}", offer_tags()),
+                Message::Join(join).to_wire(),
+            )
+            .await?;
             ensure!(answer.status == 204, "{}", answer.code());
         }
         let view = get(format!("{base}/view?wait_ms=20000")).await?.bytes().await?;
@@ -123,7 +126,7 @@ fn vector_files(dir: &Path) -> Result<usize> {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing() -> Result<()> {
     let mut open = OpenRoundFixture::start().await?;
-    let len = open.manifest.step_bytes(0, STEP_SUBMIT)?;
+    let len = count_upload_bytes(&open.manifest)?;
     let parts = chunks(len, 1);
     assert_eq!(parts.len(), 3);
     let (header, opening) = open.opening(0, len, &parts);
@@ -137,7 +140,7 @@ async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing(
     let path = open.place(0).replace(&open.world.aggregator.url(), "");
     let mut stream = TcpStream::connect(open.world.aggregator.addr()).await?;
     let head = format!(
-        "PUT {path}/chunks/0 HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n",
+        "PUT {path}/chunks/0 HTTP/1.1\r\nhost: x\r\n{WIRE_HEADER}: {WIRE_VERSION}\r\ncontent-length: {}\r\n\r\n",
         parts[0].len()
     );
     stream.write_all(head.as_bytes()).await?;
@@ -205,7 +208,7 @@ async fn an_upload_is_resumed_after_a_cut_and_a_restart_and_noise_opens_nothing(
 async fn bytes_that_are_no_group_elements_name_their_party() -> Result<()> {
     let open = OpenRoundFixture::of(&JobSpec { scheme: "ddh-mcfe".to_owned(), ..spec(3, 3, 8, 1) })
         .await?;
-    let len = open.manifest.step_bytes(0, STEP_SUBMIT)?;
+    let len = count_upload_bytes(&open.manifest)?;
     // Zeros are the neutral element's encoding; 255s encode nothing.
     for (party, byte) in [0, 255, 0].into_iter().enumerate() {
         let parts = [vec![byte; usize::try_from(len)?]];
@@ -231,7 +234,7 @@ async fn bytes_that_are_no_group_elements_name_their_party() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_openings_are_refused_before_anything_is_stored() -> Result<()> {
     let open = OpenRoundFixture::start().await?;
-    let len = open.manifest.step_bytes(0, STEP_SUBMIT)?;
+    let len = count_upload_bytes(&open.manifest)?;
     let parts = chunks(len, 1);
     // 10 GB, declared in a header that is signed and otherwise right.
     let (_, huge) = open.opening(0, 10 << 30, &parts);
@@ -241,8 +244,9 @@ async fn hostile_openings_are_refused_before_anything_is_stored() -> Result<()> 
     let path = open.place(0).replace(&open.world.aggregator.url(), "");
     for path in [&path, "/v1/jobs"] {
         let mut stream = TcpStream::connect(open.world.aggregator.addr()).await?;
-        let head =
-            format!("POST {path} HTTP/1.1\r\nhost: x\r\ncontent-length: 10737418240\r\n\r\n");
+        let head = format!(
+            "POST {path} HTTP/1.1\r\nhost: x\r\n{WIRE_HEADER}: {WIRE_VERSION}\r\ncontent-length: 10737418240\r\n\r\n"
+        );
         stream.write_all(head.as_bytes()).await?;
         let mut answer = vec![0; 16];
         stream.read_exact(&mut answer).await?;

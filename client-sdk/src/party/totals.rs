@@ -212,6 +212,17 @@ impl JoinedJob<'_> {
         Ok(())
     }
 
+    /// Rejects a further round of a job whose stored results may rest on a total without a tag.
+    pub(super) async fn check_rounds_had_tags(&self) -> Result<(), PartyError> {
+        let is_first = self.machine.next_round() == 0;
+        // If every round had a tag, only a reused sum can be unverified.
+        if is_first || self.party.has_verified(&self.id).await? || self.requires_tags().await? {
+            return Ok(());
+        }
+        let why = "an earlier version has run a round of this job without a tag, so its totals may be false; create the job again";
+        Err(Rejection::new(Code::CheckSlot, why).into())
+    }
+
     /// Returns whether all authorities say that every round of the job has a tag.
     pub(super) async fn requires_tags(&self) -> Result<bool, PartyError> {
         let Self { party, manifest, .. } = self;

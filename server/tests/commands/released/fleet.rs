@@ -113,10 +113,8 @@ impl ReleasedFleet {
     }
 
     pub(crate) fn last_sum(&self, job: &FleetJob) -> Result<Vec<i64>> {
-        let round = (self.progress(job)?.0 - 1).to_string();
-        let result: Value = serde_json::from_str(
-            &self.command(&["job", "--json", "result", &job.id, "--round", &round]),
-        )?;
+        let result: Value =
+            serde_json::from_str(&self.command(&["job", "--json", "result", &job.id]))?;
         Ok(serde_json::from_value(result["sum"].clone())?)
     }
 

@@ -198,7 +198,7 @@ async fn stored_parts_of_a_linear_model_open() -> Result<()> {
 
 /// The parties of this format have stored copies of their tables.
 #[test]
-fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()> {
+fn old_copies_yield_sketches_and_can_be_erased() -> Result<()> {
     let _alone = reserve_ports("fleet");
     let mut fleet = ReleasedFleet::new(crate::test_program());
     tar(&["-xzf", &fixture(6)], fleet.0.folder())?;
@@ -216,8 +216,10 @@ fn old_copies_finish_their_jobs_yield_sketches_and_can_be_erased() -> Result<()>
     fleet.0.write("training-0.csv", shorter);
     fleet.services();
     fleet.parties(&job);
-    ensure!(fleet.ended(&job)?["status"] == "done");
-    ensure!(fleet.0.log("training-0").contains("ends with the stored copy"));
+    ensure!(fleet.wait_for_outcome(&job)?["status"] == "failed");
+    for party in ["training-0", "training-1", "training-2"] {
+        ensure!(!fleet.0.exits(party).success());
+    }
     ensure!(fleet.0.run(&format!("party erase-copies {customer}")).contains("copies erased: 1"));
     ensure!(fleet.0.run("party list-copies --store party-training-0").contains("no table copies"));
 
@@ -276,9 +278,16 @@ fn go_on(format: impl Display, chosen: impl Fn(&FleetJob) -> bool) -> Result<()>
         );
         let (opened, _) = fleet.progress(job)?;
         ensure!(opened == job.opened, "{}: {opened} rounds, not {}", job.kind, job.opened);
+        let last = fleet.0.run(&format!("job --json result {} --round {}", job.id, opened - 1));
+        let last: Value = serde_json::from_str(&last)?;
         if job.last_sum.is_some() {
-            let (sum, expected) = (fleet.last_sum(job)?, fleet::add_values(opened - 1));
-            ensure!(sum == expected, "{}: {sum:?}, not {expected:?}", job.kind);
+            ensure!(last["sum"] == serde_json::json!(fleet::add_values(opened - 1)), "{last}");
+        } else {
+            ensure!(
+                last["history"].is_array() && last["state"].is_object(),
+                "{}: {last}",
+                job.kind
+            );
         }
     }
     for job in &jobs {
