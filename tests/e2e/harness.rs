@@ -8,7 +8,6 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use quorate_client::accountant::open_accountant;
 use quorate_client::api::{JobSpec, JobStatus, SumTable};
 use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_client::party::{Party, PartyConfig, PartyError, SumResult};
@@ -18,6 +17,7 @@ use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
+use quorate_runtime::internal::open_accountant;
 use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use quorate_tests::testbed::in_process::ServiceRole;
 use reqwest::header::HeaderName;

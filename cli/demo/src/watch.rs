@@ -119,7 +119,7 @@ pub(crate) async fn follow<W: WatchedJob>(
                 }
                 bar.set_length(watched.length());
                 bar.set_position(u64::from(status.opened));
-                bar.set_message(status.phase);
+                bar.set_message(status.phase.to_string());
                 match &status.outcome {
                     None => {
                         for sentence in faults.step(&status, fleet).await? {
@@ -143,9 +143,8 @@ pub(crate) async fn follow<W: WatchedJob>(
             Err(error) => return Err(error.context("cannot follow the job")),
         }
         if moved.elapsed() > stall {
-            let phase = last.map_or_else(String::new, |s| {
-                format!("in {} of round {}", s.phase.to_string(), s.round)
-            });
+            let phase =
+                last.map_or_else(String::new, |s| format!("in {} of round {}", s.phase, s.round));
             bail!("the job has stalled {phase}; see each process's log.txt");
         }
         tokio::time::sleep(LOOK).await;
