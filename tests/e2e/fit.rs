@@ -63,9 +63,14 @@ impl Tap {
                     return Ok(());
                 }
                 let mut bytes: Vec<u8> = kept.drain(..whole).collect();
-                // Every run starts from the same copy of the store, so the authority must lack this route.
+                // Every run starts from the same copy of the store, so the authority must refuse this request, as it does
+                // for a foreign host.
                 if line.starts_with("post /v1/positions") {
-                    bytes["POST /v1/".len()] = b'x';
+                    let host = bytes
+                        .windows(7)
+                        .position(|window| window == b"host: 1")
+                        .context("no host")?;
+                    bytes[host + "host: ".len()] = b'x';
                 }
                 let body = bytes[whole - length..].to_vec();
                 let told = told(&line).map(|line| (number, line, body));

@@ -9,13 +9,14 @@ use quorate_client::learn::data::{Hints, LeftOut};
 use quorate_client::learn::evaluate::drift::compare;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
+use quorate_client::learn::learner::{STATISTICS, TrainingRequest, USUAL};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaCheck, SchemaDocument};
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{ModelSpec, Schema, TrainSpec, WORKLOAD_TABLES, Workload};
+use quorate_protocols::workload::{Schema, WORKLOAD_TABLES};
 use serde_json::json;
 
 use crate::errors::{misused, of_party, warn};
@@ -193,7 +194,7 @@ pub(crate) fn foresee_job(
     Ok(job.warn_of_exact_trees())
 }
 
-/// A job that trains a model on tables with this schema, as JSON.
+/// The job that flags make of this schema and model, as JSON.
 #[pyfunction]
 pub(crate) fn training(
     py: Python<'_>,
@@ -203,18 +204,14 @@ pub(crate) fn training(
 ) -> PyResult<String> {
     let schema: Schema = serde_json::from_str(schema).map_err(|error| misused(py, error))?;
     let title = format!("predict {}", schema.target);
-    let model = match model {
-        "logistic" => ModelSpec::LOGISTIC,
-        "svm" => ModelSpec::Svm { l2: 1e-3 },
-        "mlp" => ModelSpec::Mlp { hidden: 16, l2: 1e-4 },
-        other => {
-            return Err(misused(
-                py,
-                format!("model {other:?} is unknown; choose logistic, svm or mlp"),
-            ));
-        }
+    let Some(preset) = USUAL.iter().chain([&STATISTICS]).find(|preset| preset.name == model) else {
+        return Err(misused(
+            py,
+            format!("model {model:?} is unknown; choose logistic, svm or mlp"),
+        ));
     };
-    let workload = Workload::Train(TrainSpec::of_all(schema, model, parties));
+    let request = TrainingRequest { parties, of_all: true, rounds: None, by: Vec::new() };
+    let workload = (preset.workload)(schema, &request);
     let spec = JobSpec { quorum: parties, ..JobSpec::of_workload(&title, parties, workload) };
     serde_json::to_string(&spec).map_err(|error| misused(py, error))
 }

@@ -1,6 +1,5 @@
 """Arrays and columns are matched by name."""
 
-import json
 from collections import namedtuple
 from dataclasses import replace
 

@@ -348,6 +348,26 @@ fn a_payments_job_fails_closed() {
 }
 
 #[test]
+fn a_clip_gets_the_proof_by_default() {
+    let example = include_str!("../../../docs/examples/steps.toml");
+    for (keys, is_proved) in [
+        ("robust = { clip = 1.0 }", true),
+        ("robust = { clip = 1.0 }\nprove_bound = false", false),
+        ("robust = { clip = 1.0 }\nscheme = 'rlwe'", false),
+        ("", false),
+    ] {
+        let schema =
+            &example[example.find("[train.schema]").unwrap()..example.find("[privacy]").unwrap()];
+        let job = format!(
+            "title = 't'\nmax_parties = 5\nquorum = 5\n{keys}\n[train]\nmodel.logistic.l2 = 0.1\n{schema}"
+        );
+        let request = serde_json::to_value(JobSpec::read(&job).unwrap()).unwrap();
+        let protocol = manifest(&request).unwrap().protocol;
+        assert_eq!(protocol == quorate_protocols::proved_bound::PROTOCOL_ID, is_proved, "{keys}");
+    }
+}
+
+#[test]
 fn hex_has_one_spelling() {
     let text = "ab".repeat(32);
     assert_eq!(text.parse::<Hex32>().unwrap().to_string(), text);

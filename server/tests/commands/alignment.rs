@@ -5,7 +5,7 @@ use axum::body::{Bytes, to_bytes};
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_LENGTH, HOST};
-use quorate_tests::testbed::{Testbed, wait_until};
+use quorate_tests::testbed::Testbed;
 use tokio::runtime::Runtime;
 
 use super::sealed_models::create;
@@ -59,12 +59,18 @@ fn start_parties(world: &mut Testbed, authority: &str, job: &str) {
 }
 
 #[test]
-fn withheld_offers_end_the_job() {
+fn withheld_offers_stop_every_party_before_it_aligns() {
     let runtime = Runtime::new().unwrap();
     let (mut world, authority) =
         deploy(&runtime, |path, body| (!path.ends_with("/vertical/transfer")).then_some(body));
     let job = create(&world, FLAGS);
     start_parties(&mut world, &authority, &job);
-    let listen = || FIRMS.map(|name| world.log(name)).concat();
-    wait_until("a party to leave", || listen().contains("does not show every party's offer"));
+    for name in FIRMS {
+        world.exits(name);
+        let said = world.log(name);
+        assert!(
+            said.contains("error: the aggregator refuses") && !said.contains("rows are common"),
+            "{said}"
+        );
+    }
 }

@@ -84,7 +84,10 @@ fn a_reader_with_nothing_else_finds_the_answers() {
     let model = file(&training, alone(workload, &DEFAULT_CODE, &read(workload)).unwrap());
     let counted = |workload: Workload, count: &dyn Fn(&Dataset) -> Vec<i64>| {
         let params = count(&read(&workload));
-        file(&manifest(workload), ModelState { params, ..ModelState::default() })
+        file(
+            &Manifest { workload, ..training.clone() },
+            ModelState { params, ..ModelState::default() },
+        )
     };
     let apart = GroupingRule { by: vec!["region".into()], groups: vec!["region".into()] };
     let asked = apart.of_model(&model).unwrap();

@@ -21,8 +21,6 @@ __all__ = [
     "audit",
     "check_rows",
     "check_sharded",
-    "choose_edition",
-    "choose_proof",
     "comparison",
     "continuation",
     "declare_customer",
@@ -35,6 +33,7 @@ __all__ = [
     "export",
     "exposed_rows",
     "finding",
+    "foresee_job",
     "identify_keys",
     "infer",
     "inputs",
@@ -43,9 +42,7 @@ __all__ = [
     "join",
     "read_covers",
     "read_job",
-    "renamed_keys",
     "save",
-    "settle_sealing",
     "stop_threads",
     "threshold",
     "to_csv",
@@ -53,7 +50,6 @@ __all__ = [
     "vertical_table",
     "workloads",
     "write_file",
-    "written_tree_keys",
 ]
 
 class Error(Exception):

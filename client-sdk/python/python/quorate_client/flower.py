@@ -589,7 +589,6 @@ class Secure(Strategy):
         *,
         clip: float = 64.0,
         round_timeout_seconds: float = 86_400.0,
-        round_timeout_seconds: float | None = None,
         assume_mean_only: bool = False,
     ) -> None:
         for inner in _unwrap(strategy):
@@ -600,10 +599,7 @@ class Secure(Strategy):
             aggregator if isinstance(aggregator, Aggregator) else Aggregator(aggregator)
         )
         self.clip = clip
-        # `round_timeout_seconds` is the old name of `round_timeout_seconds`.
-        self.round_timeout_seconds = (
-            round_timeout_seconds if round_timeout_seconds is None else round_timeout_seconds
-        )
+        self.round_timeout_seconds = round_timeout_seconds
         self._job: str | None = None
         #: The job in which the banks compare what they were asked.
         self._check = ""

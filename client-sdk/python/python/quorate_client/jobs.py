@@ -170,17 +170,20 @@ class Stats(JobSpec):
     Args:
         schema: Columns that every party must have.
         by: Groups of categories. The job counts the rows of each combination of values in a group.
-        max_rows: Maximum number of rows of one party, at least 1,000.
+        max_rows: Maximum number of rows of one party, at least 1,000. By default, all parties together have 2^25.
     """
 
     schema: Schema
     by: Sequence[Sequence[str]] = ()
-    max_rows: int = 1 << 20
+    max_rows: int | None = None
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[stats]`."""
-        table = {"schema": self.schema.for_job(), "by": [list(names) for names in self.by]}
-        return {"stats": table | {"max_rows": self.max_rows}}
+        spec = json.loads(_core.training(json.dumps(self.schema.for_job()), "stats", self.parties))
+        table = spec["stats"] | {"by": [list(names) for names in self.by]}
+        if self.max_rows is not None:
+            table["max_rows"] = self.max_rows
+        return {"stats": table}
 
 
 @dataclass(frozen=True)
@@ -210,6 +213,8 @@ class Train(JobSpec):
             raise ValueError("Train does not grow boosted trees; use Boost(schema, parties=...)")
         schema = json.dumps(self.schema.for_job())
         spec = json.loads(_core.training(schema, self.model, self.parties))
+        if "train" not in spec:
+            raise ValueError(f"Train has no model {self.model!r}; choose logistic, svm or mlp")
         table = dict(spec["train"])
         if self.fair:
             # Other settings suit it, which the service knows.

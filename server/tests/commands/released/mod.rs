@@ -213,17 +213,21 @@ fn old_copies_yield_sketches_and_can_be_erased() -> Result<()> {
     let doctor = fleet.0.attempt("doctor --store party-training-0 --json");
     ensure!(String::from_utf8(doctor.stdout)?.contains("TABLE_COPIES"));
 
-    fleet.0.write("training-0.csv", shorter);
     fleet.services();
-    fleet.parties(&job);
     ensure!(fleet.wait_for_outcome(&job)?["status"] == "failed");
-    for party in ["training-0", "training-1", "training-2"] {
-        fleet.0.exits(party);
+    for (table, said) in [(shorter, "began this job with other rows"), (&whole, "without a tag")] {
+        fleet.0.write("training-0.csv", table);
+        fleet.parties(&job);
+        for party in ["training-0", "training-1", "training-2"] {
+            fleet.0.exits(party);
+        }
+        ensure!(fleet.0.log("training-0").contains(said), "{said}");
     }
     ensure!(fleet.0.run(&format!("party erase-copies {customer}")).contains("copies erased: 1"));
     ensure!(fleet.0.run("party list-copies --store party-training-0").contains("no table copies"));
 
     // The sketches tell the same table from a changed one.
+    fleet.0.write("training-0.csv", shorter);
     fleet.0.write("job.toml", &fleet::TRAINING.replace("rounds = ", "rounds = 1 # "));
     job.id = fleet.command(&["job", "create", "job.toml"]);
     fleet.parties(&job);
