@@ -153,7 +153,7 @@ def create_job(deployment: Deployment, training: Training, scheme: str, grace: i
         modulus_bits=8 * WORD_BYTES,
         round_timeout_seconds=3600,
         straggler_grace_seconds=grace,
-        settings={"format": 2, "scheme": scheme, "colluders": COLLUDERS, "key_seconds": 3600},
+        settings={"scheme": scheme, "colluders": COLLUDERS, "key_seconds": 3600},
     )
     return quorate.Aggregator(deployment.services.urls["aggregator"]).create(spec)
 

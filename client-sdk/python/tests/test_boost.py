@@ -112,7 +112,7 @@ def test_a_number_is_predicted_and_held_out_rows_end_the_training(sealed, tmp_pa
         trees=100,
         depth=3,
         number=("bill_amt1", -(2.0**19), 2.0**19),
-        held_out=0.2,
+        validation_fraction=0.2,
         options={"learning_rate": 0.9, "patience": 2},
         sealed=sealed,
     )
@@ -174,7 +174,7 @@ def test_columns_of_every_kind_mean_the_same_to_xgboost(tmp_path):
 def test_the_best_settings_are_a_job():
     rows = rows_of("credit_default").iloc[:1500]
     # The settings of the training are tried, too: these learn so few rows by heart.
-    bold = {"l2": 5.0, "gamma": 0.0, "column_share": 1.0}
+    bold = {"l2": 5.0, "gamma": 0.0, "colsample": 1.0}
     training = quorate.Boost(quorate.Schema.infer(rows, "default"), parties=3, options=bold)
     ranges = {"trees": [2, 10], "depth": [1, 3], "learning_rate": [0.1, 1.0]}
     spec = quorate.Tune(training, parties=3, tries=6, options={"ranges": ranges})

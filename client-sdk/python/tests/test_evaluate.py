@@ -81,7 +81,9 @@ def test_alerts_are_chosen_by_precision_number_or_share(rows):
     schema = quorate.Schema.infer(train, "default")
     with quorate.local(parties=3) as q:
         job = q.create(
-            quorate.Boost(schema, parties=3, trees=20, depth=3, held_out=0.4, sealed=False)
+            quorate.Boost(
+                schema, parties=3, trees=20, depth=3, validation_fraction=0.4, sealed=False
+            )
         )
         model = q.run(lambda party: party.open(job).fit(train.iloc[party.index :: 3]))[0]
         truth = new["default"].to_numpy() == 1
@@ -118,7 +120,9 @@ def test_an_audit_tells_what_attacks_find_and_a_fair_model_is_fairer(rows):
     own = {index: train.iloc[index::3] for index in range(3)}
     with quorate.local(parties=3) as q:
         job = q.create(
-            quorate.Boost(schema, parties=3, trees=10, depth=3, held_out=0.3, sealed=False)
+            quorate.Boost(
+                schema, parties=3, trees=10, depth=3, validation_fraction=0.3, sealed=False
+            )
         )
         model = q.run(lambda party: party.open(job).fit(own[party.index]))[0]
         job = q.create(quorate.Audit(model, parties=3))

@@ -13,6 +13,7 @@ use quorate_protocols::workload::{
 };
 
 use super::*;
+use crate::encoding::validation::seed_validation_by_values;
 
 fn spec() -> serde_json::Value {
     serde_json::json!({
@@ -193,7 +194,10 @@ fn every_workload_has_a_table() {
         Workload::Train(TrainSpec::default_for(schema.clone(), ModelSpec::LOGISTIC)),
         Workload::Train(TrainSpec::steps_for(schema.clone(), ModelSpec::Svm { l2: 0.5 })),
         Workload::Evaluated(EvaluatedSpec {
-            train: TrainSpec::default_for(schema.clone(), ModelSpec::LOGISTIC),
+            train: TrainSpec {
+                seed: seed_validation_by_values(1),
+                ..TrainSpec::default_for(schema.clone(), ModelSpec::LOGISTIC)
+            },
             held_out_permille: 125,
         }),
         Workload::Tree(TreeSpec::default_for(schema.clone())),

@@ -3,6 +3,7 @@
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -176,13 +177,22 @@ fn a_job_that_was_never_approved_leaves_nothing_to_prove() {
     assert_eq!(verify(&world).0, 2);
 }
 
+/// Returns a second job of two rounds, and its data. After joining it, `bank-1` has lowered its limit to one more round.
+fn create_job_beyond_budget(world: &ProcessDeployment) -> (String, PathBuf) {
+    let job = world.create_sum("fails", 3, NOISE);
+    let data = world.write("other.csv", "7,8,9\n3,2,1\n");
+    let joining = world.spawn("bank-1", &data, &["--job", &job]);
+    world.until(|| world.said("bank-1", "of 3 parties are here"));
+    drop(joining);
+    world.run("party budget --store bank-1 --limit 1.05");
+    (job, data)
+}
+
 #[test]
 fn banks_that_leave_a_job_cosign_its_results() {
     let world = ProcessDeployment::start();
     run_job(&world, "totals");
-    // After the first job, this budget has room for only one of the two rounds.
-    let job = world.create_sum("fails", 3, &NOISE.replace("epsilon = 3.0", "epsilon = 1.05"));
-    let data = world.write("other.csv", "7,8,9\n3,2,1\n");
+    let (job, data) = create_job_beyond_budget(&world);
     let banks =
         ["bank-1", "bank-2", "bank-3"].map(|name| world.spawn(name, &data, &["--job", &job]));
     for mut bank in banks {
@@ -302,16 +312,14 @@ fn missing_proofs_do_not_replace_the_error_of_a_bank_that_leaves() {
     let (mut world, hides) = (ProcessDeployment::start(), Arc::new(AtomicBool::new(false)));
     world.aggregator = start_proxy(&world.aggregator, &hides, Fault::HidesOrigins);
     run_job(&world, "totals");
-    // After the first job, this budget has room for only one of the two rounds.
-    let job = world.create_sum("fails", 3, &NOISE.replace("epsilon = 3.0", "epsilon = 1.05"));
-    let data = world.write("other.csv", "7,8,9\n3,2,1\n");
+    let (job, data) = create_job_beyond_budget(&world);
     hides.store(true, Ordering::Relaxed);
     let names = ["bank-1", "bank-2", "bank-3"];
     let flags = ["--job", &job, "--cosigned", "required"];
     for mut bank in names.map(|name| world.spawn(name, &data, &flags)) {
         assert!(!bank.ends());
     }
-    let said = names.map(|name| world.log(name)).concat();
+    let said = world.log("bank-1");
     assert!(said.contains("the services' logs are not confirmed"), "{said}");
     assert!(said.contains("BUDGET_SPENT") && !said.contains("LOG_UNSEEN"), "{said}");
 }

@@ -49,7 +49,14 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     assert!(parties.iter_mut().all(ChildProcess::ends));
     let url = format!("{}/v1/jobs/{job}/vertical/view?party=outsider", world.aggregator);
     let view = Runtime::new().unwrap().block_on(async {
-        reqwest::get(url).await.unwrap().error_for_status().unwrap().bytes().await.unwrap()
+        quorate_runtime::ports::send(reqwest::Client::new().get(url))
+            .await
+            .unwrap()
+            .error_for_status()
+            .unwrap()
+            .bytes()
+            .await
+            .unwrap()
     });
     let view: VerticalView = decode(&view).unwrap();
     assert!(view.outcome.is_some() && view.view.common.is_none(), "{view:?}");
@@ -68,12 +75,12 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
 }
 
 #[test]
-fn label_noise_of_the_current_format_must_fit_the_default_budget() {
+fn label_noise_must_fit_the_default_budget() {
     let world = ProcessDeployment::start();
-    for (format, epsilon, is_created) in [(2, 4.0, true), (2, 12.0, false), (1, 12.0, true)] {
+    for (epsilon, is_created) in [(4.0, true), (12.0, false)] {
         let labels = format!("labels.noise = {{ epsilon = {epsilon:?}, delta = 1e-6 }}");
         let job = JOB.replace("labels = \"visible\"", &labels);
-        world.write("vertical.toml", &format!("format = {format}{job}"));
+        world.write("vertical.toml", &job);
         let created = world.attempt("job create vertical.toml");
         let said = text(&created.stderr);
         assert_eq!(created.status.success(), is_created, "{said}");

@@ -10,7 +10,7 @@ use super::world::{HostWorld, alone, authority, sum};
 const PRIVATE: &str = "title = \"private totals\"\nmax_parties = 3\nquorum = 3\nstraggler_grace_seconds = 2\n\
                        [sum]\ndim = 3\nrounds = 2\nmax_abs = 1000\n\
                        [privacy]\ndata_set = \"totals\"\nmechanism = \"gaussian\"\nepsilon = 90.0\n\
-                       delta = 1e-6\nclip = 10.0\nnoise_multiplier = 1.0\n";
+                       delta = 1e-6\nclip = 10.0\nnoise_multiplier = 2.0\n";
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();

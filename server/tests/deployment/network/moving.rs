@@ -18,7 +18,7 @@ fn released_stores_move_to_tls_by_one_join_with_their_keys_and_jobs() {
             std::fs::rename(world.path("aggregator"), world.path("agg")).unwrap();
             let jobs = std::fs::read_to_string(world.path("jobs.json")).unwrap();
             let jobs: Vec<Value> = serde_json::from_str(&jobs).unwrap();
-            let job = jobs.iter().find(|job| job["kind"] == "sum").unwrap();
+            let job = jobs.iter().find(|job| job["kind"] == "threshold").unwrap();
 
             world.serve(
             "auth-1",

@@ -14,10 +14,12 @@ use quorate_crypto::keys::Identity;
 use quorate_protocols::round::messages::{Freeze, KeyRequest, Message, PrepareRequest};
 use quorate_protocols::tlog::entry::{EntryBody, LogEntry};
 use quorate_protocols::wire::{Signed, decode};
+use quorate_runtime::services::wire_version::{WIRE_HEADER, WIRE_VERSION};
 use quorate_runtime::store::{AuditEntry, folder};
 use quorate_server::demo::job::WatchedRound;
 use quorate_tests::Postgres;
 use quorate_tests::testbed::{Testbed, isolated_command, text};
+use reqwest::header::HeaderName;
 use reqwest::{Client, RequestBuilder, StatusCode};
 use serde_json::Value;
 
@@ -74,6 +76,11 @@ async fn sums(
     Ok(())
 }
 
+fn connect_as_role() -> Result<Client> {
+    let version = (HeaderName::from_static(WIRE_HEADER), WIRE_VERSION.into());
+    Ok(Client::builder().default_headers([version].into_iter().collect()).build()?)
+}
+
 async fn fetch(request: RequestBuilder) -> Result<bytes::Bytes> {
     Ok(request.send().await?.error_for_status()?.bytes().await?)
 }
@@ -115,7 +122,7 @@ fn ask_for_promise(url: &str, job: Hex32, freeze: &Signed<Freeze>) -> Result<Req
         .map(|entry| u8::from(members.contains(&entry.party)))
         .collect();
     let request = Message::PromiseRequest(PrepareRequest { freeze: freeze.clone(), y });
-    Ok(Client::new().post(format!("{url}/v1/jobs/{job}/promises")).body(request.to_wire()))
+    Ok(connect_as_role()?.post(format!("{url}/v1/jobs/{job}/promises")).body(request.to_wire()))
 }
 
 /// Returns the set without its last member, signed with the aggregator's key.
@@ -233,8 +240,8 @@ async fn fetch_stored_key(url: &str) -> Result<bytes::Bytes> {
     let label = promise.peek()?.label;
     let request = KeyRequest { manifest: job.into(), label, promises: vec![promise] };
     let keys = format!("{url}/v1/jobs/{job}/keys");
-    fetch(Client::new().post(&keys).body(Message::KeyRequest(request).to_wire())).await?;
-    fetch(Client::new().get(format!("{keys}/{label:?}/leaves?chunks=true"))).await
+    fetch(connect_as_role()?.post(&keys).body(Message::KeyRequest(request).to_wire())).await?;
+    fetch(connect_as_role()?.get(format!("{keys}/{label:?}/leaves?chunks=true"))).await
 }
 
 /// The store moves between two jobs. The keys are longer than a chunk, so they are files of the process that stored them.
