@@ -8,7 +8,7 @@ use quorate_client::payments::bank::AccountBook;
 use quorate_crypto::secret::Secret;
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::bank::Accounts as _;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use rand_core::CryptoRng;
 use sha2::{Digest as _, Sha256};
 use tfhe::core_crypto::prelude::LweCompactPublicKey;
@@ -44,17 +44,17 @@ impl TfhePublicKey {
     /// # Errors
     /// [`Code::Malformed`], [`Code::UnsupportedVersion`], [`Code::WrongLength`]; [`Code::WrongLabel`]
     /// when it is not what its id names.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Refusal> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Rejection> {
         let (header, payload) = Header::parse(bytes, MessageKind::PublicKey, None)?;
         exact(payload, 8 * 2 * DIMENSION + 32)?;
         let answers = header.answers();
-        let other = || Refusal::new(Code::WrongLabel, "the public key is not the one it names");
+        let other = || Rejection::new(Code::WrongLabel, "the public key is not the one it names");
         if KeyId::of(answers, payload) != header.key {
             return Err(other());
         }
         let (payload, evaluation) = payload.split_last_chunk().ok_or_else(other)?;
         let parameters = CompactPublicKeyEncryptionParameters::try_from(PARAMETERS)
-            .map_err(|error| Refusal::new(Code::Unavailable, error.to_string()))?;
+            .map_err(|error| Rejection::new(Code::Unavailable, error.to_string()))?;
         let key = LweCompactPublicKey::from_container(words(payload), modulus());
         let key = CompactPublicKey::from_raw_parts(key, parameters);
         Ok(Self { id: header.key, answers, evaluation: *evaluation, key })
@@ -183,7 +183,7 @@ impl TfheBank {
         book: AccountBook,
         public_key: &[u8],
         limits: BankLimits,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         let key = TfhePublicKey::from_bytes(public_key)?;
         let mut answered = AnsweredQueries::default();
         let (tag_key, journal) =
@@ -217,7 +217,7 @@ impl TfheBank {
     ///   was opened.
     /// - [`Code::BudgetSpent`]: an account, or the bank, was asked for often enough.
     /// - [`Code::Unavailable`]: the journal failed; nothing was answered.
-    pub fn answer(&mut self, ask: &[u8]) -> Result<Vec<u8>, Refusal> {
+    pub fn answer(&mut self, ask: &[u8]) -> Result<Vec<u8>, Rejection> {
         let (header, payload) = Header::parse(ask, MessageKind::FlagAsk, Some(self.key.id))?;
         let rows = asked_accounts(&header, payload)?;
         let place = (header.query, side_byte(header.side()));
@@ -225,7 +225,7 @@ impl TfheBank {
         match self.answered.asked.get(&place) {
             Some(before) if *before == Some(hash) => {}
             Some(_) => {
-                return Err(Refusal::new(Code::LabelReuse, "another question of this query"));
+                return Err(Rejection::new(Code::LabelReuse, "another question of this query"));
             }
             None => {
                 self.charge(place, hash, &rows.iter().map(|row| &*row.account).collect::<Vec<_>>())?
@@ -240,9 +240,9 @@ impl TfheBank {
         place: (QueryId, u8),
         hash: [u8; 32],
         accounts: &[&str],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let spent =
-            |what| Refusal::new(Code::BudgetSpent, format!("{what} was asked for often enough"));
+            |what| Rejection::new(Code::BudgetSpent, format!("{what} was asked for often enough"));
         let bits = self.key.answers.bits();
         let in_all = accounts.len() as u64 * u64::from(bits);
         if self.answered.bits_in_all.saturating_add(in_all) > self.limits.bits_in_all {
@@ -276,7 +276,7 @@ pub(crate) fn encrypt_classes(
     book: &AccountBook,
     header: Header,
     rows: &[AskedAccount],
-) -> Result<Vec<u8>, Refusal> {
+) -> Result<Vec<u8>, Rejection> {
     let class = |row: &AskedAccount| {
         let finding = match header.side() {
             Side::Ordering => book.ordering(&row.account),
@@ -298,8 +298,8 @@ pub(crate) fn encrypt_classes(
     Ok(bytes)
 }
 
-fn unavailable(error: io::Error) -> Refusal {
-    Refusal::new(Code::Unavailable, format!("journal: {error}"))
+fn unavailable(error: io::Error) -> Rejection {
+    Rejection::new(Code::Unavailable, format!("journal: {error}"))
 }
 
 /// What an account is counted by.

@@ -8,11 +8,11 @@ use std::time::{Instant, SystemTime};
 use anyhow::{Context as _, ensure};
 use quorate_client::clock::os_rng;
 use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::generate::{Payments, PaymentsSpec};
+use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
 use quorate_client::payments::record::Payment;
-use quorate_client::payments::twin::{self, Sample, Trained, forest_spec};
+use quorate_client::payments::twin::{self, PlainCounts, Sample, forest_spec};
 use quorate_protocols::pv4fad::Side;
-use quorate_protocols::pv4fad::forest::{ONE, Scores};
+use quorate_protocols::pv4fad::forest::{LeafScores, ONE};
 use quorate_tfhe::bank::{BankLimits, TfheBank};
 use quorate_tfhe::holder::{EVALUATION_KEY_FILE, KeyHolder, OpeningLimits, PUBLIC_KEY_FILE};
 use quorate_tfhe::network::{EncryptedRow, Network, RowSide, TfheQuery};
@@ -151,23 +151,23 @@ struct PlainNetwork {
     sample: Sample,
     payments: Vec<Payment>,
     books: HashMap<String, AccountBook>,
-    trained: Trained,
-    scores: Scores,
-    columns: quorate_client::payments::features::Columns,
+    trained: PlainCounts,
+    scores: LeafScores,
+    columns: quorate_client::payments::features::FeatureMatrix,
     threshold: u64,
 }
 
 impl PlainNetwork {
     fn new(args: &TfheBenchArgs) -> anyhow::Result<Self> {
         let &TfheBenchArgs { rows, banks, seed, anomaly_rate, .. } = args;
-        let source = Payments::new(PaymentsSpec { rows, banks, seed, anomaly_rate })?;
+        let source = SyntheticPayments::new(PaymentsSpec { rows, banks, seed, anomaly_rate })?;
         let books = source.banks().map(|(bank, rows)| (bank, AccountBook::new(&rows))).collect();
         let payments: Vec<Payment> = source.days().flatten().map(|(payment, _)| payment).collect();
         let sample = Sample::new(&payments, &books);
         let columns = sample.stacked(&sample.forest_scores(&sample.columns, seed));
         let spec = forest_spec(&columns, args.trees, args.depth, stream(seed, "forest"));
         let asked = sample.asked(stream(seed, "asked"));
-        let trained = Trained::new(&spec, &sample, &columns, &asked, None)?;
+        let trained = PlainCounts::new(&spec, &sample, &columns, &asked, None)?;
         let scores = trained.scores();
         let mut plain = Self { sample, payments, books, trained, scores, columns, threshold: 0 };
         let mut known: Vec<u64> =

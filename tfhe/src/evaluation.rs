@@ -6,7 +6,7 @@
 
 use std::io;
 
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use sha2::{Digest as _, Sha256};
 use tfhe::core_crypto::commons::math::random::CompressionSeed;
 use tfhe::core_crypto::prelude::{LweSize, SeededLweBootstrapKey, SeededLweKeyswitchKey};
@@ -73,11 +73,11 @@ type EvaluationKeys = (SeededLweKeyswitchKey<Vec<u64>>, SeededLweBootstrapKey<Ve
 ///
 /// # Errors
 /// As [`Header::parse`]; [`Code::WrongLength`]; [`Code::WrongLabel`] when it is not the one that `public` names.
-pub(crate) fn parts(bytes: &[u8], public: &TfhePublicKey) -> Result<EvaluationKeys, Refusal> {
+pub(crate) fn parts(bytes: &[u8], public: &TfhePublicKey) -> Result<EvaluationKeys, Rejection> {
     let (_, payload) = Header::parse(bytes, MessageKind::EvaluationKey, Some(public.id()))?;
     exact(payload, PAYLOAD)?;
     let other =
-        || Refusal::new(Code::WrongLabel, "not the evaluation key that the public key names");
+        || Rejection::new(Code::WrongLabel, "not the evaluation key that the public key names");
     if hash(payload) != public.evaluation() {
         return Err(other());
     }
@@ -114,7 +114,7 @@ pub(crate) fn parts(bytes: &[u8], public: &TfhePublicKey) -> Result<EvaluationKe
 ///
 /// # Errors
 /// As [`parts`].
-pub(crate) fn read(bytes: &[u8], public: &TfhePublicKey) -> Result<ServerKey, Refusal> {
+pub(crate) fn read(bytes: &[u8], public: &TfhePublicKey) -> Result<ServerKey, Rejection> {
     let (switch, bootstrap) = parts(bytes, public)?;
     let bootstrap = ShortintCompressedBootstrappingKey::Classic {
         bsk: bootstrap,

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use quorate_crypto::secret::Secret;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use sha2::{Digest as _, Sha256};
 use tfhe::shortint::client_key::atomic_pattern::AtomicPatternClientKey;
 use tfhe::shortint::{ClientKey, CompactPublicKey, CompressedServerKey};
@@ -267,14 +267,14 @@ impl KeyHolder {
     /// - [`Code::LabelReuse`]: another question of the same query was opened.
     /// - [`Code::BudgetSpent`], [`Code::RateLimited`]: more than the limits allow.
     /// - [`Code::Unavailable`]: the journal failed; nothing was opened.
-    pub fn answer(&mut self, now_s: u64, ask: &[u8]) -> Result<Vec<u8>, Refusal> {
+    pub fn answer(&mut self, now_s: u64, ask: &[u8]) -> Result<Vec<u8>, Rejection> {
         let (header, payload) = Header::parse(ask, MessageKind::OpenAsk, Some(self.key))?;
         exact(payload, header.len() * OPEN_ROW_BYTES)?;
         let hash: [u8; 32] = Sha256::digest(ask).into();
         match self.opened.asks.get(&header.query) {
             Some(before) if *before == hash => {}
             Some(_) => {
-                return Err(Refusal::new(Code::LabelReuse, "another question of this query"));
+                return Err(Rejection::new(Code::LabelReuse, "another question of this query"));
             }
             None => self.charge(now_s, &header, hash)?,
         }
@@ -282,7 +282,7 @@ impl KeyHolder {
     }
 
     /// Counts a new question and has it on disk.
-    fn charge(&mut self, now_s: u64, header: &Header, hash: [u8; 32]) -> Result<(), Refusal> {
+    fn charge(&mut self, now_s: u64, header: &Header, hash: [u8; 32]) -> Result<(), Rejection> {
         // A clock that went back opens no second window.
         let latest = self.opened.log.last().map_or(0, |opening| opening.at_s);
         let opening =
@@ -293,14 +293,14 @@ impl KeyHolder {
             rows.saturating_mul(self.limits.answers.bits().into())
         };
         if bits(self.opened.rows) > self.limits.bits_in_all {
-            return Err(Refusal::new(Code::BudgetSpent, "this key has opened all that it may"));
+            return Err(Rejection::new(Code::BudgetSpent, "this key has opened all that it may"));
         }
         if bits(rows_in_window) > self.limits.bits_per_window {
-            return Err(Refusal::new(Code::RateLimited, "more bits than a window allows"));
+            return Err(Rejection::new(Code::RateLimited, "more bits than a window allows"));
         }
         self.journal
             .append(&OpenedSoFar::record(&opening, hash))
-            .map_err(|error| Refusal::new(Code::Unavailable, format!("journal: {error}")))?;
+            .map_err(|error| Rejection::new(Code::Unavailable, format!("journal: {error}")))?;
         self.opened.add(opening, hash);
         Ok(())
     }

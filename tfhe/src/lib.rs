@@ -55,14 +55,14 @@ pub mod wire;
 #[cfg(test)]
 mod tests;
 
-use quorate_protocols::card::{Card, Guarantee};
+use quorate_protocols::security_properties::{Guarantee, SecurityProperties};
 
 /// The sentence that whoever runs this must have read.
 pub const PATENT_NOTICE: &str = "tfhe (BSD-3-Clause-Clear) grants no patent licence: commercial use needs a paid patent licence \
      from its owner, Zama";
 
 /// What the protocol promises.
-pub const CARD: Card = Card {
+pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "PV4FAD (arXiv 2310.19304), label-only mode on TFHE: flags encrypted under a public key, one \
                programmable bootstrap per payment, and masked decryption by a single key holder",
     phase: "inference with a fraud forest on a network's payments and the banks' account flags",

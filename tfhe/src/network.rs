@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::forest::CLASSES;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use rand_core::CryptoRng;
 use rayon::prelude::*;
 use tfhe::core_crypto::prelude::{
@@ -45,7 +45,7 @@ impl Network {
     /// # Security
     /// Whoever makes the keys can make them such that answers are wrong, or that masks cancel: they come from the
     /// key holder, over a channel that authenticates it, and it is trusted to follow the protocol.
-    pub fn new(public_key: &[u8], evaluation_key: &[u8]) -> Result<Self, Refusal> {
+    pub fn new(public_key: &[u8], evaluation_key: &[u8]) -> Result<Self, Rejection> {
         let public = TfhePublicKey::from_bytes(public_key)?;
         let server = evaluation::read(evaluation_key, &public)?;
         Ok(Self { server, public })
@@ -137,9 +137,9 @@ impl<'a> TfheQuery<'a> {
         network: &'a Network,
         id: QueryId,
         rows: Vec<EncryptedRow>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         if rows.iter().any(|row| row.table.answers() != network.public.answers()) {
-            return Err(Refusal::new(
+            return Err(Rejection::new(
                 Code::WrongState,
                 "the key opens other answers than a table has",
             ));
@@ -158,7 +158,7 @@ impl<'a> TfheQuery<'a> {
     ///
     /// # Errors
     /// [`Code::WrongLength`] for an account or name over [`MAX_TEXT`](crate::wire::MAX_TEXT) bytes.
-    pub fn asks(&self) -> Result<Vec<(u32, Side, Vec<u8>)>, Refusal> {
+    pub fn asks(&self) -> Result<Vec<(u32, Side, Vec<u8>)>, Rejection> {
         let mut asks = Vec::new();
         for side in Side::BOTH {
             let open = self
@@ -187,25 +187,25 @@ impl<'a> TfheQuery<'a> {
     /// answer to this query under this key; [`Code::UnknownParty`]: this bank was not asked on this side;
     /// [`Code::Duplicate`]: it has answered with other bytes, as it does when it was asked twice. The first
     /// answer stands.
-    pub fn accept(&mut self, bank: u32, side: Side, answer: &[u8]) -> Result<(), Refusal> {
+    pub fn accept(&mut self, bank: u32, side: Side, answer: &[u8]) -> Result<(), Rejection> {
         let key = self.network.public.id();
         let (header, payload) = Header::parse(answer, MessageKind::FlagAnswer, Some(key))?;
         if header.query != self.id || header.side() != side {
-            return Err(Refusal::new(Code::WrongLabel, "flags of another query or side"));
+            return Err(Rejection::new(Code::WrongLabel, "flags of another query or side"));
         }
         let place = (bank, side_byte(side));
         let rows = self.lists.get(&place).map(Vec::len);
         let rows = rows.ok_or_else(|| {
-            Refusal::new(Code::UnknownParty, "this bank was not asked on this side")
+            Rejection::new(Code::UnknownParty, "this bank was not asked on this side")
         })?;
         if header.len() != rows {
             let detail = format!("{} flags, not {rows}", header.len());
-            return Err(Refusal::new(Code::WrongLength, detail));
+            return Err(Rejection::new(Code::WrongLength, detail));
         }
         exact(payload, flag_answer_bytes(rows))?;
         let words = words(payload);
         if *self.flags.entry(place).or_insert_with(|| words.clone()) != words {
-            return Err(Refusal::new(Code::Duplicate, "this bank has sent other flags"));
+            return Err(Rejection::new(Code::Duplicate, "this bank has sent other flags"));
         }
         Ok(())
     }
@@ -219,7 +219,10 @@ impl<'a> TfheQuery<'a> {
     /// # Security
     /// `rng` draws the masks and the floods. A mask is used once: a query that is not opened is lost, and its
     /// rows are asked for in a new one.
-    pub fn evaluate<R: CryptoRng>(&self, rng: &mut R) -> Result<(Vec<u8>, PendingQuery), Refusal> {
+    pub fn evaluate<R: CryptoRng>(
+        &self,
+        rng: &mut R,
+    ) -> Result<(Vec<u8>, PendingQuery), Rejection> {
         let answered = self.lists.iter().filter_map(|((bank, side), rows)| {
             let list = self.flags.get(&(*bank, *side))?;
             Some((usize::from(*side), rows, expanded(list, rows.len())))
@@ -241,7 +244,7 @@ impl<'a> TfheQuery<'a> {
             .map(|(place, _)| place)
             .collect();
         if places.is_empty() {
-            return Err(Refusal::new(Code::SetTooSmall, "no row has the flags of both banks"));
+            return Err(Rejection::new(Code::SetTooSmall, "no row has the flags of both banks"));
         }
         let answers = self.network.public.answers();
         let mut masks = Zeroizing::new(Vec::with_capacity(places.len()));
@@ -316,17 +319,17 @@ impl PendingQuery {
     /// # Errors
     /// [`Code::Malformed`], [`Code::UnsupportedVersion`], [`Code::WrongLength`], [`Code::WrongLabel`]: not the
     /// opening of this query.
-    pub fn finish(&self, opened: &[u8]) -> Result<Vec<Option<u8>>, Refusal> {
+    pub fn finish(&self, opened: &[u8]) -> Result<Vec<Option<u8>>, Rejection> {
         let (header, payload) = Header::parse(opened, MessageKind::Opened, Some(self.header.key))?;
         if header != (Header { kind: MessageKind::Opened, ..self.header }) {
-            return Err(Refusal::new(Code::WrongLabel, "the opening of another query"));
+            return Err(Rejection::new(Code::WrongLabel, "the opening of another query"));
         }
         exact(payload, self.masks.len())?;
         let count = self.answers.count();
         let mut answers = vec![None; self.rows];
         for ((masked, mask), place) in payload.iter().zip(&*self.masks).zip(&self.places) {
             if *masked >= count {
-                return Err(Refusal::new(Code::Malformed, "an answer that there is not"));
+                return Err(Rejection::new(Code::Malformed, "an answer that there is not"));
             }
             if let Some(answer) = answers.get_mut(*place) {
                 *answer = Some((masked + count - mask) % count);

@@ -9,7 +9,7 @@ use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::AccountRow;
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::forest::CLASSES;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use tempfile::TempDir;
@@ -160,7 +160,7 @@ fn evaluated(id: u8, table: impl Fn(usize) -> AnswerTable) -> (Vec<u8>, PendingQ
     query.evaluate(&mut rng(id)).unwrap()
 }
 
-fn code<T>(result: Result<T, Refusal>) -> Code {
+fn code<T>(result: Result<T, Rejection>) -> Code {
     match result {
         Ok(_) => panic!("was not refused"),
         Err(refusal) => refusal.code,
@@ -654,7 +654,7 @@ fn hostile_bytes_are_refused_without_a_panic() {
     let mut bank = bank(other_home.path(), Answers::Labels, FREE);
     let mut holder = holder(folder.path(), LIMITS);
     let fresh = || query(11, pairs(|_| AnswerTable::labels(&SCORES, 45)));
-    type Reader<'a> = Box<dyn FnMut(&[u8]) -> Result<(), Refusal> + 'a>;
+    type Reader<'a> = Box<dyn FnMut(&[u8]) -> Result<(), Rejection> + 'a>;
     let readers: [(&str, &[u8], Reader<'_>); 6] = [
         ("public key", &KEYS.public, Box::new(|bytes| TfhePublicKey::from_bytes(bytes).map(drop))),
         // Beyond its header the evaluation key has a test of its own: it is large.

@@ -16,7 +16,7 @@
 //! left-over bytes are refused.
 
 use quorate_protocols::pv4fad::Side;
-use quorate_protocols::refusal::{Code, Refusal};
+use quorate_protocols::rejection::{Code, Rejection};
 use sha2::{Digest as _, Sha256};
 
 use crate::parameters::{DIMENSION, ID};
@@ -119,7 +119,7 @@ impl Header {
         key: KeyId,
         query: QueryId,
         rows: usize,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Rejection> {
         checked_rows(rows)?;
         Ok(Self { kind, detail, key, query, rows: u32::try_from(rows).unwrap_or(u32::MAX) })
     }
@@ -151,8 +151,8 @@ impl Header {
         bytes: &[u8],
         kind: MessageKind,
         key: Option<KeyId>,
-    ) -> Result<(Self, &[u8]), Refusal> {
-        let malformed = |what: &str| Refusal::new(Code::Malformed, format!("{what}: {kind:?}"));
+    ) -> Result<(Self, &[u8]), Rejection> {
+        let malformed = |what: &str| Rejection::new(Code::Malformed, format!("{what}: {kind:?}"));
         let mut rest = bytes;
         let [first, second, third, version, tag, parameters, detail, zero] =
             take::<8>(&mut rest).ok_or_else(|| malformed("shorter than a header"))?;
@@ -160,21 +160,21 @@ impl Header {
             return Err(malformed("no message of this protocol"));
         }
         if version != VERSION {
-            return Err(Refusal::new(Code::UnsupportedVersion, format!("version {version}")));
+            return Err(Rejection::new(Code::UnsupportedVersion, format!("version {version}")));
         }
         if tag != kind.byte() || zero != 0 {
             return Err(malformed("not a message of the expected kind"));
         }
         if parameters != ID {
             let other = format!("ciphertexts of parameters {parameters}, not {ID}");
-            return Err(Refusal::new(Code::UnsupportedVersion, other));
+            return Err(Rejection::new(Code::UnsupportedVersion, other));
         }
         let short = || malformed("shorter than a header");
         let of = KeyId(take(&mut rest).ok_or_else(short)?);
         let query = QueryId(take(&mut rest).ok_or_else(short)?);
         let rows = u32::from_le_bytes(take(&mut rest).ok_or_else(short)?);
         if key.is_some_and(|key| key != of) {
-            return Err(Refusal::new(Code::WrongLabel, "a message of another key"));
+            return Err(Rejection::new(Code::WrongLabel, "a message of another key"));
         }
         let header = Self { kind, detail, key: of, query, rows };
         let details = match kind {
@@ -224,22 +224,22 @@ pub(crate) const fn side_byte(side: Side) -> u8 {
 
 /// # Errors
 /// [`Code::WrongLength`] for no rows or more than [`MAX_ROWS`].
-fn checked_rows(rows: usize) -> Result<(), Refusal> {
+fn checked_rows(rows: usize) -> Result<(), Rejection> {
     if (1..=MAX_ROWS).contains(&rows) {
         Ok(())
     } else {
-        Err(Refusal::new(Code::WrongLength, format!("{rows} rows, not 1 to {MAX_ROWS}")))
+        Err(Rejection::new(Code::WrongLength, format!("{rows} rows, not 1 to {MAX_ROWS}")))
     }
 }
 
 /// # Errors
 /// [`Code::WrongLength`] when `payload` has another length.
-pub(crate) fn exact(payload: &[u8], bytes: usize) -> Result<(), Refusal> {
+pub(crate) fn exact(payload: &[u8], bytes: usize) -> Result<(), Rejection> {
     if payload.len() == bytes {
         Ok(())
     } else {
         let detail = format!("{} bytes of payload, not {bytes}", payload.len());
-        Err(Refusal::new(Code::WrongLength, detail))
+        Err(Rejection::new(Code::WrongLength, detail))
     }
 }
 
@@ -273,14 +273,15 @@ pub(crate) fn flag_ask(
     query: QueryId,
     side: Side,
     rows: &[&AskedAccount],
-) -> Result<Vec<u8>, Refusal> {
+) -> Result<Vec<u8>, Rejection> {
     let header = Header::of_query(MessageKind::FlagAsk, side_byte(side), key, query, rows.len())?;
     let mut bytes = header.begin(0);
     for row in rows {
         for text in texts(side, row) {
             let length = u16::try_from(text.len()).ok().filter(|_| text.len() <= MAX_TEXT);
-            let length = length
-                .ok_or_else(|| Refusal::new(Code::WrongLength, "an account or name is too long"))?;
+            let length = length.ok_or_else(|| {
+                Rejection::new(Code::WrongLength, "an account or name is too long")
+            })?;
             bytes.extend(length.to_le_bytes());
             bytes.extend(text.as_bytes());
         }
@@ -301,7 +302,7 @@ fn texts(side: Side, row: &AskedAccount) -> impl Iterator<Item = &str> {
 pub(crate) fn asked_accounts(
     header: &Header,
     payload: &[u8],
-) -> Result<Vec<AskedAccount>, Refusal> {
+) -> Result<Vec<AskedAccount>, Rejection> {
     let mut rest = payload;
     let mut rows = Vec::with_capacity(header.len());
     for _ in 0..header.len() {
@@ -316,16 +317,16 @@ pub(crate) fn asked_accounts(
     Ok(rows)
 }
 
-fn text(rest: &mut &[u8]) -> Result<String, Refusal> {
-    let short = || Refusal::new(Code::WrongLength, "the question ends within a row");
+fn text(rest: &mut &[u8]) -> Result<String, Rejection> {
+    let short = || Rejection::new(Code::WrongLength, "the question ends within a row");
     let length = usize::from(u16::from_le_bytes(take(rest).ok_or_else(short)?));
     if length > MAX_TEXT {
-        return Err(Refusal::new(Code::WrongLength, "an account or name is too long"));
+        return Err(Rejection::new(Code::WrongLength, "an account or name is too long"));
     }
     let (text, left) = rest.split_at_checked(length).ok_or_else(short)?;
     *rest = left;
     let text = std::str::from_utf8(text);
-    let text = text.map_err(|_| Refusal::new(Code::Malformed, "a text that is not UTF-8"))?;
+    let text = text.map_err(|_| Rejection::new(Code::Malformed, "a text that is not UTF-8"))?;
     Ok(text.to_owned())
 }
 

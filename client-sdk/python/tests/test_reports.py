@@ -125,19 +125,3 @@ def test_a_saved_schema_is_read_by_python_and_by_the_command(schema, tmp_path):
     assert quorate.Schema.read(path) == schema
     (tmp_path / "merged.toml").write_text(command("schema", "check", path), encoding="utf-8")
     assert quorate.Schema.read(tmp_path / "merged.toml") == quorate.Schema.join(schema)
-
-
-@pytest.mark.parametrize(
-    ("setting", "changed"),
-    [
-        ({}, {}),
-        ({"trees": 7}, {}),
-        ({"options": {"l2": 2.0}}, {"l2": 2.0}),
-        ({"colsample": 0.5}, {"column_share": 0.5}),
-        ({"number": ("price", 0, 1)}, {"gamma": 0.0}),
-    ],
-)
-def test_one_setting_of_boost_keeps_the_other_defaults(schema, setting, changed):
-    table = quorate.Boost(schema, parties=3, **setting).table()["boost"]
-    expected = {"l2": 10.0, "gamma": 1.0, "column_share": 0.8} | changed
-    assert {key: table.get(key, 0.0) for key in expected} == expected

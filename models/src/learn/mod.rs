@@ -7,7 +7,7 @@
 //! Every real-number operation is one of +, -, x, / and the square root, in an order fixed by the
 //! data, or an exponential or logarithm of one pure-Rust library. So the same rows, model state,
 //! seed and round give the same update on every machine and at every optimisation level, which is
-//! what lets [`cleartext::replay`] check a whole training run without reading an update.
+//! what lets [`plaintext_reference::replay`] check a whole training run without reading an update.
 
 pub mod absence;
 pub(crate) mod adaptation;

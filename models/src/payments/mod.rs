@@ -41,7 +41,7 @@ use quorate_protocols::wire::Name;
 /// The party behind a bank's name in payments: the same in small letters.
 ///
 /// # Errors
-/// [`Code::Malformed`](quorate_protocols::refusal::Code::Malformed) when that is no party's name.
+/// [`Code::Malformed`](quorate_protocols::rejection::Code::Malformed) when that is no party's name.
 pub fn bank_name(text: &str) -> Result<Name, Rejection> {
     Name::new(&text.to_lowercase())
 }

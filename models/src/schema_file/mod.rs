@@ -1,7 +1,7 @@
 //! Infers and merges schemas. `inference` infers one from a table, and `agreement` merges those of the parties.
 //!
 //! Each party writes a schema file from its own table, without values that a single row shows, and sends it to whoever
-//! creates the job. Where files contradict each other, [`agree`] says which line settles it in which file.
+//! creates the job. Where files contradict each other, [`agree_on`] says which line settles it in which file.
 //! That line stays with the party, whose data are read by it.
 
 pub(crate) mod agreement;

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::machine::Fact;
+use quorate_protocols::machine::AuditEvent;
 use quorate_runtime::api::PhaseMillis;
 
 use crate::commands::lacks;
@@ -16,6 +16,6 @@ pub const fn is_on() -> bool {
     false
 }
 
-pub(crate) fn step<'a>(_: &Hash, _: SystemTime, _: impl Iterator<Item = &'a Fact>) {}
+pub(crate) fn step<'a>(_: &Hash, _: SystemTime, _: impl Iterator<Item = &'a AuditEvent>) {}
 
 pub const fn round(_: &Hash, _: u32, _: u64, _: &PhaseMillis) {}

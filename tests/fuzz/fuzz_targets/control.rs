@@ -6,8 +6,8 @@ use quorate_protocols::job::JobPackage;
 use quorate_protocols::round::aggregator::AggregatorJob;
 use quorate_protocols::round::authority::AuthorityJob;
 use quorate_protocols::round::messages::{
-    Freeze, FuncKey, Join, KeyCall, KeyPosted, KeyTranscript, Partial, Promise, ResultRecord,
-    RoundOpen, ShareAsk, ShareRefused, Tombstone,
+    AbortCertificate, Freeze, FuncKey, Join, KeyCall, KeyPosted, KeyTranscript, Partial,
+    PrepareVote, ResultRecord, RoundOpen, ShareAsk, ShareRefused,
 };
 use quorate_protocols::round::party::PartyJob;
 use quorate_protocols::wire::{Body, Name, decode};
@@ -48,9 +48,9 @@ fuzz_target!(|data: &[u8]| {
         12 => same::<KeyPosted>(rest),
         13 => same::<Partial>(rest),
         14 => same::<ShareRefused>(rest),
-        15 => same::<Promise>(rest),
+        15 => same::<PrepareVote>(rest),
         16 => same::<FuncKey>(rest),
-        17 => same::<Tombstone>(rest),
+        17 => same::<AbortCertificate>(rest),
         18 => drop(decode::<KeyTranscript>(rest)),
         _ => drop(decode::<ShareAsk>(rest)),
     }
