@@ -106,7 +106,7 @@ impl TfhePublicKey {
 ///
 /// # Security
 /// They bound a network that follows the protocol and opens each answer once. One that does not can have one
-/// answer opened again and again, with other tables: only the key holder's [`Limits`](crate::holder::Limits)
+/// answer opened again and again, with other tables: only the key holder's [`Limits`](crate::holder::OpeningLimits)
 /// bound that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BankLimits {

@@ -8,15 +8,15 @@
 //! A payment network has trained a forest with its banks and wants the label of a payment: is its score,
 //! which depends on what the banks of its two accounts know, at least a threshold? Since the network knows
 //! everything else about the payment, the forest collapses to a table from the pair of the two banks' classes to a
-//! label ([`table::Table`]). Three roles look it up under encryption:
+//! label ([`table::AnswerTable`]). Three roles look it up under encryption:
 //!
 //! | message | from, to | carries |
 //! |---|---|---|
 //! | public key, evaluation key | key holder to banks and network | once per key; whether it opens labels or scores |
-//! | [`FlagAsk`](wire::Kind::FlagAsk) | network to bank | accounts, and names of payees |
-//! | [`FlagAnswer`](wire::Kind::FlagAnswer) | bank to network | their classes under the public key |
-//! | [`OpenAsk`](wire::Kind::OpenAsk) | network to key holder | per payment a ciphertext of label XOR mask |
-//! | [`Opened`](wire::Kind::Opened) | key holder to network | the masked labels |
+//! | [`FlagAsk`](wire::MessageKind::FlagAsk) | network to bank | accounts, and names of payees |
+//! | [`FlagAnswer`](wire::MessageKind::FlagAnswer) | bank to network | their classes under the public key |
+//! | [`OpenAsk`](wire::MessageKind::OpenAsk) | network to key holder | per payment a ciphertext of label XOR mask |
+//! | [`Opened`](wire::MessageKind::Opened) | key holder to network | the masked labels |
 //!
 //! The network adds the two classes to a number of their pair and applies one programmable bootstrap whose
 //! table is that of the payment with the mask in it: OR, forest, threshold and XOR are one look-up. The same
