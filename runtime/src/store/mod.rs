@@ -466,7 +466,7 @@ impl Store {
             .pragma("secure_delete", "ON")
             .pragma("cache_size", CACHE_SIZE)
             .pragma("wal_autocheckpoint", LOG_PAGES);
-        let db = connect(options).await?;
+        let db = connect(options, purpose).await?;
         let blobs = Blobs::open(dir.join(BLOBS)).await?;
         let db = db::Db::Embedded(tokio::sync::Mutex::new(Some(db)));
         let store = Self::of(db, blobs, dir, how.key.clone(), lock);
@@ -621,7 +621,10 @@ impl Store {
     }
 }
 
-async fn connect(options: SqliteConnectOptions) -> Result<SqliteConnection, StoreError> {
+async fn connect(
+    options: SqliteConnectOptions,
+    purpose: StoreUse,
+) -> Result<SqliteConnection, StoreError> {
     #[cfg(feature = "simulation")]
     if crate::ports::world::is_running() {
         // A pool connects in a task of its own, and nothing else runs until the database answers.
@@ -632,7 +635,13 @@ async fn connect(options: SqliteConnectOptions) -> Result<SqliteConnection, Stor
         });
     }
     let pool = SqlitePoolOptions::new().max_connections(1).connect_with(options).await?;
-    migrations().run(&pool).await?;
+    // A look at an earlier release's store, whose tables are the same, must not lock that release out.
+    let newest = sqlx::query_scalar::<_, i64>("SELECT max(version) FROM _sqlx_migrations");
+    let is_kept = purpose == StoreUse::Inspection
+        && newest.fetch_one(&pool).await.is_ok_and(|version| version == 1);
+    if !is_kept {
+        migrations().run(&pool).await?;
+    }
     // A pool asks the database's thread after each use whether the connection still lives.
     Ok(pool.acquire().await?.detach())
 }

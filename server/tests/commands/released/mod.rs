@@ -140,6 +140,24 @@ fn the_records_and_model_files_of_0_8_0_open() -> Result<()> {
 }
 
 #[test]
+fn only_a_command_that_writes_bars_earlier_programs_from_a_store() -> Result<()> {
+    let folder = Testbed::new(crate::test_program());
+    tar(&["-xzf", &fixture("6-0.9.0")], folder.folder())?;
+    let is_barred = || {
+        let files = ["store.sqlite", "store.sqlite-wal"]
+            .map(|file| std::fs::read(folder.path("bank1").join(file)));
+        files.iter().flatten().any(|bytes| text(bytes).contains("one wire version"))
+    };
+    for command in ["key show", "party budget", "party list-copies"] {
+        folder.run(&format!("{command} --store bank1"));
+    }
+    ensure!(!is_barred());
+    folder.run("party budget --store bank1 --data-set 2026-06 --limit 3");
+    ensure!(is_barred());
+    Ok(())
+}
+
+#[test]
 fn a_payments_model_with_faded_lifts_keeps_its_scores() -> Result<()> {
     let folder = Testbed::new(crate::test_program());
     tar(&["-xzf", &fixture("6-faded-lifts")], folder.folder())?;
