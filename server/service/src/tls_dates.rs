@@ -2,6 +2,7 @@
 
 use quorate_runtime::api::Finding;
 use quorate_runtime::internal::CertificateStatus;
+use quorate_runtime::services::wire_version::OTHER_WIRE_VERSION;
 
 /// A certificate with fewer days left should have been renewed.
 const CERTIFICATE_DAYS: i64 = 7;
@@ -48,8 +49,11 @@ fn describe_expiry(days: i64) -> String {
     }
 }
 
-/// Returns the remedy for a failed connection, which is `usual` unless the `error` is about a date or a client certificate.
+/// Returns the remedy for a failed connection, which is `usual` unless the `error` is about a version, a date or a client certificate.
 pub fn choose_remedy(error: &str, usual: &'static str) -> &'static str {
+    if error.contains(OTHER_WIRE_VERSION) {
+        return "upgrade the role that this message names; see docs/upgrading.md";
+    }
     let error = error.to_lowercase().replace(' ', "");
     let signs = ["--tls-client-cert", "fatalalert:certificate", "fatalalert:unknownca"];
     if signs.iter().any(|sign| error.contains(*sign)) {
@@ -64,6 +68,12 @@ pub fn choose_remedy(error: &str, usual: &'static str) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::{choose_remedy, describe_expiry};
+
+    #[test]
+    fn another_wire_version_needs_an_upgrade() {
+        let error = "status 503 WIRE_VERSION the service sent no wire version";
+        assert!(choose_remedy(error, "start the service").starts_with("upgrade the role"));
+    }
 
     #[test]
     fn an_expired_certificate_is_described_in_the_past() {

@@ -114,6 +114,10 @@ async fn check(
     if is_between_roles(path, rights)
         && let Some(why) = find_mismatch(&headers, "the caller", "this service")
     {
+        // An earlier caller may not show the reason, so the operator must see whom to tell.
+        let caller = guard.authenticate(&headers).await.ok().flatten();
+        let by = caller.and_then(|(principal, _)| principal.asker().0).unwrap_or_default();
+        tracing::warn!(code = OTHER_WIRE_VERSION, by, "{why}");
         return Problem::new(StatusCode::SERVICE_UNAVAILABLE, OTHER_WIRE_VERSION, why)
             .into_response();
     }
