@@ -16,7 +16,7 @@ use quorate_tests::testbed::{PATIENCE, Testbed, wait_until};
 use crate::test_program;
 
 /// The kinds of requests, with the numbers of their encoding.
-const KINDS: [(&str, u8); 5] = [("Begin", 5), ("Deal", 6), ("Step", 2), ("Check", 7), ("Open", 3)];
+const KINDS: [(&str, u8); 5] = [("Begin", 3), ("Deal", 4), ("Step", 0), ("Check", 5), ("Open", 1)];
 const SERVERS: [&str; 3] = ["agg", "auth-1", "auth-2"];
 const BANKS: [&str; 3] = ["north", "south", "west"];
 

@@ -1,7 +1,11 @@
-//! How the columns of a row become its identifier.
+//! How the columns of a row become its identifier, and which stored alignments go on.
 
 use quorate_models::learn::data::Table;
 use quorate_models::vertical::identify::{CaseRule, Characters, ColumnRule, IdentifierRule};
+use quorate_protocols::fedv::aggregator::VerticalAggregatorJob;
+use quorate_protocols::job::JobPhase;
+use quorate_protocols::stored::Stored as _;
+use quorate_protocols::wire::decode;
 
 fn rule(columns: &[(&str, Characters)]) -> IdentifierRule {
     let column = |(column, characters): &(&str, Characters)| ColumnRule {
@@ -58,4 +62,22 @@ fn rules_have_a_stable_text() {
         (CaseRule::Lower, Characters::All)
     );
     assert!(serde_json::from_str::<IdentifierRule>(r#"{"columns":[],"other":1}"#).is_err());
+}
+
+/// Format 5 knows only the alignment through the authorities, and the aggregator ends a job that is in the middle of it.
+#[test]
+fn only_a_stored_job_without_offers_aligns_through_the_authorities() {
+    let mut aligning = 0;
+    for bytes in quorate_simulation::vertical::fuzz::states() {
+        let Ok(job) = decode::<VerticalAggregatorJob>(bytes) else { continue };
+        assert!(!job.aligns_through_authorities());
+        // The offers are the last field, which that format lacks.
+        let read_cut =
+            |len: usize| VerticalAggregatorJob::from_state(&[&[0, 5], &bytes[..len]].concat()).ok();
+        let earlier = (0..bytes.len()).find_map(read_cut).unwrap();
+        let is_aligning = job.status().phase == JobPhase::Aligning;
+        assert_eq!(earlier.aligns_through_authorities(), is_aligning);
+        aligning += usize::from(is_aligning);
+    }
+    assert_eq!(aligning, 1);
 }
