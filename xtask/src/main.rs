@@ -53,8 +53,10 @@ fn layers() -> Result<Vec<String>> {
     let platforms =
         ["x86_64", "aarch64"].map(|cpu| format!("--filter-platform={cpu}-unknown-linux-gnu"));
     let mut findings = layers::check(&metadata("Cargo.toml", &platforms)?)?;
-    if root().join("server/src").read_dir()?.count() != 3 {
-        findings.push("server/src holds only main.rs, lib.rs and released.rs; move other code to cli or a service".into());
+    if root().join("server/src").read_dir()?.count() != 2 {
+        findings.push(
+            "server/src holds only main.rs and lib.rs; move other code to cli or a service".into(),
+        );
     }
     Ok(findings)
 }
