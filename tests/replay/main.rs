@@ -133,6 +133,10 @@ impl ReplayWorld {
     fn log(&self) -> Result<String> {
         let arguments = ["--exact", "one_world", "--nocapture"];
         let mut program = Command::new(std::env::current_exe()?);
+        if matches!(self.kind, WorldKind::Sealed) {
+            // The trees in the clear need the servers' noise.
+            program.env("QUORATE_NOISE_SEED", "1");
+        }
         let ran = program.args(arguments).env(WORLD, self.name()).output()?;
         let log = String::from_utf8(ran.stdout)?;
         let begin = log.find("\nworld ").with_context(|| format!("no log of {}", self.name()))?;

@@ -40,7 +40,6 @@ fn workload() -> Workload {
 }
 
 pub(crate) fn job() -> JobSpec {
-    quorate_protocols::internal::seed_noise_from(|| Some("1".to_owned()));
     JobSpec {
         straggler_grace_seconds: 30.0,
         round_timeout_seconds: 30.0,

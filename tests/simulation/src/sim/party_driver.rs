@@ -9,6 +9,7 @@ use super::drivers::{CRASHES, load_party, stored};
 use super::lab::{PartyKeys, bulk, context, draw, entry};
 use super::liar::{HolderLie, PartyLie};
 use super::world::{Actor, HeavyWork, Item, KeyRotation, Packet, Simulation};
+use quorate_protocols::internal::ACCEPTED_RESULT;
 use quorate_protocols::job::{AcceptanceMinimums, JobPackage};
 use quorate_protocols::machine::Output;
 use quorate_protocols::model::ModelState;
@@ -17,9 +18,10 @@ use quorate_protocols::round::authority::ComputeKey;
 use quorate_protocols::round::keying::PostWork;
 use quorate_protocols::round::messages::{Leave, ResultRecord, RoundOpen};
 use quorate_protocols::round::party::{self, PartyJob, PartyWork};
+use quorate_protocols::stored::{Record, Stored as _};
 use quorate_protocols::wire::message::Message;
 use quorate_protocols::wire::submission::{SubmitExtension, SubmitHeader};
-use quorate_protocols::wire::{Signed, decode};
+use quorate_protocols::wire::{Signed, decode, encode};
 use quorate_protocols::workload::Purpose;
 
 impl Simulation {
@@ -135,8 +137,19 @@ impl Simulation {
         next_model: Option<ModelState>,
     ) -> Option<Rejection> {
         let node = Actor::Party(party);
-        let (job, model) = load_party(self.processes[&node].disk.state.as_ref()?);
+        let (mut job, model) = load_party(self.processes[&node].disk.state.as_ref()?);
         let before = job.next_round();
+        // The salt of model hashes follows from the first result.
+        let first = &mut self.processes.get_mut(&node)?.disk.first_result;
+        match &event {
+            party::RoundPartyEvent::Result { record, .. } if before == 0 => *first = encode(record),
+            _ if before == 0 => {}
+            _ => job.recall(&Record {
+                kind: ACCEPTED_RESULT,
+                key: Record::result_key(0),
+                value: first.clone(),
+            }),
+        }
         let crash = self.crash_point();
         // Field by field: the keys are borrowed while the randomness is used.
         let keys = self.rotations.get(&party).map_or(&self.lab.parties[party], |r| &r.keys);

@@ -43,6 +43,8 @@ pub struct SimulatedDisk {
     pub commits: u64,
     /// The last committed state.
     pub state: Option<Vec<u8>>,
+    /// The first result that a party has accepted.
+    pub first_result: Vec<u8>,
     /// Bulk objects by root, durable before the state that names them.
     pub blobs: BTreeMap<Hash, Vec<u8>>,
     /// What posts to a threshold key left, by call and step, committed with the post.
