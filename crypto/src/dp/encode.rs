@@ -203,9 +203,9 @@ pub fn ddg_rho(sensitivity: f64, padded: f64, local_sigma: f64, shares: u32) -> 
 /// for every attempt of the round.
 ///
 /// ```
-/// use quorate_crypto::dp::Rotation;
+/// use quorate_crypto::dp::HadamardRotation;
 ///
-/// let rotation = Rotation::new([7; 32], 3);
+/// let rotation = HadamardRotation::new([7; 32], 3);
 /// let code = rotation.encode(&[0.5, -1.0, 0.25], 10);
 /// let unit = 2f64.powi(rotation.decode_scale_log2(10));
 /// let values: Vec<f64> = rotation.decode(&code).iter().map(|v| *v as f64 / unit).collect();
