@@ -491,6 +491,7 @@ async fn a_finished_job_rejects_other_rows() -> Result<()> {
 async fn watch_world(holder: usize, is_mutant: bool) -> Result<Vec<String>> {
     const WEAK: &str = "epsilon = 1000000.0\nmechanism = 'laplace'\nnoise_multiplier = 0.05";
     let mut banks = Consortium::of(3).await?;
+    banks.world.set_limits(&["bank-0", "bank-1", "bank-2"], 1e6).await?;
     banks.tables[holder].push((1500, "east", "yes"));
     let mut seen = Vec::new();
     banks.refused_amount = is_mutant.then_some(1500);
