@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::ports::world::WorldPlan;
 use quorate_protocols::checks::{Check, disable};
+use quorate_tests::testbed::NOISE_SEED;
 
 /// Names the world that this process runs.
 const WORLD: &str = "QUORATE_WORLD";
@@ -135,7 +136,7 @@ impl ReplayWorld {
         let mut program = Command::new(std::env::current_exe()?);
         if matches!(self.kind, WorldKind::Sealed) {
             // The trees in the clear need the servers' noise.
-            program.env("QUORATE_NOISE_SEED", "1");
+            program.env(NOISE_SEED, "1");
         }
         let ran = program.args(arguments).env(WORLD, self.name()).output()?;
         let log = String::from_utf8(ran.stdout)?;

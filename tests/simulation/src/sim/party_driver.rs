@@ -141,14 +141,11 @@ impl Simulation {
         let before = job.next_round();
         // The salt of model hashes follows from the first result.
         let first = &mut self.processes.get_mut(&node)?.disk.first_result;
-        match &event {
-            party::RoundPartyEvent::Result { record, .. } if before == 0 => *first = encode(record),
-            _ if before == 0 => {}
-            _ => job.recall(&Record {
-                kind: ACCEPTED_RESULT,
-                key: Record::result_key(0),
-                value: first.clone(),
-            }),
+        if before > 0 {
+            let key = Record::result_key(0);
+            job.recall(&Record { kind: ACCEPTED_RESULT, key, value: first.clone() });
+        } else if let party::RoundPartyEvent::Result { record, .. } = &event {
+            *first = encode(record);
         }
         let crash = self.crash_point();
         // Field by field: the keys are borrowed while the randomness is used.
