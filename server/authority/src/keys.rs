@@ -112,6 +112,8 @@ async fn ask(
     let release = move |decision: Decision| async move {
         let parties = state.parties();
         let step = move |machine: AuthorityJob, cx: &mut Context<'_>| {
+            // The votes may be older than this release.
+            machine.manifest().check_runnable()?;
             let before = machine.clone();
             let event = AuthorityEvent::Message(Message::KeyRequest(request).into());
             let (next, outputs) = machine.handle(cx, &*parties, event)?;

@@ -4,6 +4,10 @@ use std::fmt::Write as _;
 use std::fs::write;
 
 use anyhow::{Context as _, Result};
+use quorate_client::api::Hex32;
+use quorate_crypto::sum::Label;
+use quorate_protocols::round::messages::{KeyRequest, Message};
+use quorate_runtime::ports;
 use quorate_tests::testbed::{Testbed, wait_until};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -245,6 +249,16 @@ fn until(what: &str, mut is_done: impl FnMut() -> Result<bool>) -> Result<()> {
         !matches!(last, Ok(false))
     });
     last.map(drop)
+}
+
+/// Returns what the first authority answers to a request for a key of the job.
+pub(crate) fn ask_for_key(job: &FleetJob) -> Result<String> {
+    let manifest = job.id.parse::<Hex32>().map_err(anyhow::Error::msg)?.into();
+    let request = KeyRequest { manifest, label: Label([0; 32]), promises: Vec::new() };
+    let [[.., address], _] = AUTHORITIES;
+    let post = reqwest::Client::new().post(format!("http://{address}/v1/jobs/{}/keys", job.id));
+    let post = post.body(Message::KeyRequest(request).to_wire());
+    tokio::runtime::Runtime::new()?.block_on(async { Ok(ports::send(post).await?.text().await?) })
 }
 
 /// The JSON at an address, by a client that the services know nothing of.

@@ -88,6 +88,22 @@ fn trees_without_noise_end() -> Result<()> {
 }
 
 #[test]
+fn an_authority_releases_no_key_for_trees_without_noise() -> Result<()> {
+    let _alone = reserve_ports("fleet");
+    for format in ["6-sealed", "6-checked-sealed"] {
+        let mut fleet = ReleasedFleet::new(crate::test_program());
+        tar(&["-xzf", &fixture(format)], fleet.0.folder())?;
+        let jobs: Vec<FleetJob> =
+            serde_json::from_slice(&std::fs::read(fleet.0.path("jobs.json"))?)?;
+        let job = jobs.iter().find(|job| job.kind == "sealed").context("sealed trees")?;
+        fleet.services();
+        let said = fleet::ask_for_key(job)?;
+        ensure!(said.contains("train a new model"), "{format}: {said}");
+    }
+    Ok(())
+}
+
+#[test]
 fn trees_with_noisy_splits_go_on() -> Result<()> {
     go_on("6-noisy-sealed", |job| job.kind == "sealed")
 }
