@@ -2,7 +2,7 @@
 //!
 //! # Security
 //! A party never enters an attempt without a tag. It takes an untagged total, with a warning, only if an authority says that an
-//! earlier release has approved the job, and the owner does not require verification.
+//! earlier release has approved the job or that the job's keys are retired, and the owner does not require verification.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
