@@ -139,6 +139,9 @@ class Services:
                 self.routes["aggregator"],
                 *((first or []) if name == names[0] else []),
             ]
+            if "--vertical" in settings:
+                # A useful score reveals a column.
+                line.append("--seen-alone")
             log = (self.folder / f"{name}.log").open("wb")
             parties.append(subprocess.Popen(line, stdout=log, stderr=log))
         with ThreadPoolExecutor(len(parties)) as waiting:

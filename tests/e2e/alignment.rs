@@ -199,5 +199,6 @@ async fn start_behind(
     let mut config = world.config(PARTIES[party])?;
     proxy.clone_into(&mut config.aggregator);
     let (party, table) = (world.connect(config).await?, Table::parse(text(party)?.as_bytes())?);
+    party.set_seen_alone(true);
     Ok(tokio::spawn(async move { party.run_vertical(job, table).await }))
 }

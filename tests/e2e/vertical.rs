@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use quorate_client::{PolicyChange, Protection};
 use quorate_client::accountant::Accountant;
 use quorate_client::api::{JobOutcome, JobSpec};
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
-use quorate_client::party::{PartyConfig, PartyError, VerticalFinished};
+use quorate_client::party::{PartyError, VerticalFinished};
 use quorate_client::store::{Store, folder};
 use quorate_client::vertical::block::features;
 use quorate_crypto::dp::account::{epsilon_zcdp, rho_of_sigma, sigma_for_zcdp};
@@ -122,7 +123,19 @@ pub(crate) async fn start_with(
     party: usize,
     text: &str,
 ) -> Result<VerticalTask> {
+    start_agreeing(world, job, party, text, true).await
+}
+
+/// With so few columns, a party's score gives one of them away, so it finishes only if it `agrees`.
+async fn start_agreeing(
+    world: &Deployment,
+    job: Hash,
+    party: usize,
+    text: &str,
+    agrees: bool,
+) -> Result<VerticalTask> {
     let connected = world.party(PARTIES[party]).await?;
+    connected.set_seen_alone(agrees);
     let table = Table::parse(text.as_bytes())?;
     Ok(spawn_role(PARTIES[party], async move { connected.run_vertical(job, table).await }))
 }
@@ -244,6 +257,33 @@ async fn services_and_parties_die_and_the_scores_are_still_exact() -> Result<()>
     Ok(())
 }
 
+/// The bureau's score mostly follows its column `late`.
+#[test]
+fn a_party_sends_no_revealing_final_scores_without_consent() -> Result<()> {
+    simulate(async {
+        let world = Deployment::start().await?;
+        let expect_stop = async |job| {
+            let stopped = start_agreeing(&world, job, 1, &text(1)?, false).await?.await?;
+            let Err(PartyError::RevealingScores(why)) = stopped else { bail!("the party goes on") };
+            ensure!(why.contains("column late: your score explains"), "{why}");
+            Ok(())
+        };
+        let spec = spec(3, LabelPrivacy::Visible);
+        let job = create(&world, spec.clone()).await?;
+        let mut running =
+            vec![(0, start(&world, job, 0).await?), (2, start(&world, job, 2).await?)];
+        // A restart does not get past the check.
+        for _ in 0..2 {
+            expect_stop(job).await?;
+            let status = world.status(job).await?;
+            assert_eq!((status.opened, status.outcome), (12, None));
+        }
+        running.push((1, start(&world, job, 1).await?));
+        check(&spec, &end(running).await?)?;
+        expect_stop(create(&world, spec.to_scoring(job.into())).await?).await
+    })
+}
+
 /// What one, and what two jobs cost whose labels are hidden within epsilon 4, at the delta of an owner's
 /// limit.
 fn cost(jobs: u32) -> f64 {
@@ -270,8 +310,9 @@ async fn label_noise_is_charged_and_a_later_job_past_the_budget_is_refused() -> 
     let world = Deployment::one(Some(limit)).await?;
     let spec = spec(2, LabelPrivacy::Noise { epsilon: 4.0, delta: 1e-5 });
     let job = create(&world, spec.clone()).await?;
-    let careful = PartyConfig { max_epsilon: Some(limit), ..world.config("bank")? };
-    let holder = world.connect(careful).await?;
+    let holder = world.connect_as_stored(world.config("bank")?).await?;
+    let consents = [Protection::Vertical].into();
+    holder.decide(&PolicyChange { private: Some(limit), consents, ..PolicyChange::default() }).await?;
     let table = file(0)?;
     let mut running = vec![(0, tokio::spawn(async move { holder.run_vertical(job, table).await }))];
     for party in 1..3 {

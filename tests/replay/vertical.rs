@@ -67,6 +67,8 @@ fn table(name: &str) -> Table {
 
 /// Trains until the job ends, and checks what it left. There are no sums of vectors.
 pub(crate) async fn train(party: &Party, job: Hash) -> Result<Vec<SumResult>, PartyError> {
+    // A score of one column gives it away.
+    party.set_seen_alone(true);
     let finished = party.run_vertical(job, table(party.name().as_str())).await?;
     assert_eq!((finished.outcome, finished.rows.len()), (Outcome::Done, ROWS as usize));
     let scored = if party.name().as_str() == "p0" { SCORED as usize } else { 0 };

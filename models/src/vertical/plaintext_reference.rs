@@ -1,12 +1,15 @@
 //! The plain-text twin of a vertical job: the same model, trained on the joined rows, without any
 //! cryptography. A check that compares the two proves that nothing was lost to it.
 
+use std::slice;
+
 use quorate_crypto::dp::DpError;
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::secret::Secret;
 use quorate_protocols::fedv::linear::{
     FEATURE_BITS, PartyFeatures, PartyWeights, Targets, batches, residuals,
 };
+use quorate_protocols::fedv::score_noise::add_score_noise;
 use quorate_protocols::workload::VerticalSpec;
 
 /// Seeds that a twin repeats a job with.
@@ -17,6 +20,21 @@ pub struct Seeds<'a> {
     pub order: &'a dyn Fn(u32) -> Secret<[u8; 32]>,
     /// The label noise of a batch, by epoch and number.
     pub noise: &'a dyn Fn(u32, u32) -> Secret<[u8; 32]>,
+    /// The noise on the scores of an epoch.
+    pub score_noise: &'a dyn Fn(u32) -> ScoreNoiseSeeds,
+}
+
+/// For each block, the seed of the noise on its scores in one epoch, if its party adds any.
+pub type ScoreNoiseSeeds = Vec<Option<Secret<[u8; 32]>>>;
+
+/// The noise of one batch.
+pub struct BatchNoise<'a> {
+    /// The seed of the label noise.
+    pub labels: &'a Secret<[u8; 32]>,
+    /// The seeds of the noise on the scores.
+    pub scores: &'a ScoreNoiseSeeds,
+    /// The positions of the batch's rows in the aligned order, which select their noise.
+    pub positions: &'a [u32],
 }
 
 /// Joined plaintext rows: every block's features, in the order of the spec's blocks.
@@ -35,7 +53,7 @@ pub struct JoinedRows<'a> {
 impl JoinedRows<'_> {
     /// Trains, and returns every block's weights.
     ///
-    /// Scores and products are computed here in wide integers over all blocks at once, not by the code
+    /// Scores and products are computed here in wide integers, not by the code
     /// that the parties use.
     ///
     /// # Errors
@@ -65,8 +83,12 @@ impl JoinedRows<'_> {
         for epoch in 0..spec.epochs {
             let order = (seeds.order)(epoch);
             let batches = batches(self.trained, size as usize, &order);
+            let score_seeds = (seeds.score_noise)(epoch);
             for (counter, rows) in (0u32..).zip(&batches) {
-                self.step(&mut models, rows, &(seeds.noise)(epoch, counter))?;
+                let label_seed = (seeds.noise)(epoch, counter);
+                let noise =
+                    BatchNoise { labels: &label_seed, scores: &score_seeds, positions: rows };
+                self.step(&mut models, rows, &noise)?;
             }
         }
         Ok(models)
@@ -80,10 +102,18 @@ impl JoinedRows<'_> {
         &self,
         models: &mut [PartyWeights],
         rows: &[u32],
-        noise: &Secret<[u8; 32]>,
+        noise: &BatchNoise<'_>,
     ) -> Result<(), DpError> {
-        let scores = self.scores(models, rows);
-        let residuals = residuals(self.spec, self.targets, rows, &scores, noise)?;
+        let mut sums = vec![0; rows.len() * self.spec.outputs()];
+        for ((features, model), seed) in self.blocks.iter().zip(&*models).zip(noise.scores) {
+            let block = JoinedRows { blocks: slice::from_ref(features), ..*self };
+            let mut scores = block.scores(slice::from_ref(model), rows);
+            if let Some(seed) = seed {
+                add_score_noise(&self.spec.target_kind, seed, noise.positions, &mut scores)?;
+            }
+            sums.iter_mut().zip(scores).for_each(|(sum, score)| *sum += score);
+        }
+        let residuals = residuals(self.spec, self.targets, rows, &sums, noise.labels)?;
         for (features, model) in self.blocks.iter().zip(models) {
             let products = products(features, rows, &residuals, self.spec.outputs());
             model.step(self.spec, rows.len(), &products, &residuals);
@@ -103,14 +133,22 @@ impl JoinedRows<'_> {
         };
         let weights: Vec<_> =
             (0u32..).zip(&self.spec.blocks).map(|(i, _)| of("weights", [i, 0])).collect();
+        let score_noise = |epoch| {
+            let blocks = (0u32..).zip(&self.spec.blocks);
+            let seeds = blocks.map(|(number, block)| {
+                (block.party != self.spec.holder).then(|| of("score noise", [epoch, number]))
+            });
+            seeds.collect()
+        };
         self.train(&Seeds {
+            score_noise: &score_noise,
             weights: &weights,
             order: &|epoch| of("order", [epoch, 0]),
             noise: &|epoch, batch| of("noise", [epoch, batch]),
         })
     }
 
-    /// Scores of `rows` at scale 2^36, one output after the other.
+    /// Scores of `rows` without noise at scale 2^36, one output after the other.
     ///
     /// # Panics
     /// When a score leaves 64 bits, which the bounds of a job's spec exclude.

@@ -1,6 +1,7 @@
 //! Makes a vertical job from the parties' schemas, for the program and for Python.
 
 use anyhow::{Context as _, bail, ensure};
+use quorate_protocols::policy::OWNER_DELTA;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{
     BATCH_PER_FEATURE, Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, VerticalTrees,
@@ -115,7 +116,7 @@ pub fn plan_vertical(
         // Small steps: the noise on the labels, not their number, decides how good a model gets.
         learning_rate: 0.05,
         momentum: 0.5,
-        labels: LabelPrivacy::Noise { epsilon: request.epsilon.unwrap_or(4.0), delta: 1e-5 },
+        labels: LabelPrivacy::Noise { epsilon: request.epsilon.unwrap_or(4.0), delta: OWNER_DELTA },
         static_features: epochs > 1,
         lone_changes: false,
         max_rows: MAX_ROWS,

@@ -21,7 +21,7 @@ use crate::rows::data::Table;
 /// What one party of a replayable job writes down.
 ///
 /// # Security
-/// Not for production: it undoes the label noise, and shows first weights and which rows shared a batch.
+/// Not for production: it undoes the noise on labels and scores, and shows first weights and which rows shared a batch.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct VerticalReplay {
@@ -35,6 +35,9 @@ pub struct VerticalReplay {
     pub orders: Vec<Hex32>,
     /// Seed of the label noise by epoch and batch: the label holder's, empty from others.
     pub noise: Vec<Vec<Hex32>>,
+    /// Seed of the noise on the party's scores in each epoch. Empty if it has added none, like the label holder.
+    #[serde(default)]
+    pub score_noise: Vec<Hex32>,
 }
 
 /// A job that was repeated.
@@ -155,7 +158,12 @@ pub fn repeat(
     }
     let weights: Vec<_> = own.iter().map(|(_, replay)| Secret::new(replay.weights.0)).collect();
     let seed = |seed: Option<&Hex32>| Secret::new(seed.map_or([0; 32], |seed| seed.0));
+    let score_noise = |epoch: u32| {
+        let recorded = own.iter().map(|(_, replay)| replay.score_noise.get(epoch as usize));
+        recorded.map(|seed| seed.map(|seed| Secret::new(seed.0))).collect()
+    };
     let seeds = Seeds {
+        score_noise: &score_noise,
         weights: &weights,
         order: &|epoch| seed(holder.orders.get(epoch as usize)),
         noise: &|epoch, batch| {

@@ -21,6 +21,7 @@ use super::linear::{
 use super::messages::{
     BatchFields, BatchFreeze, BatchOpen, BatchPurpose, EpochOpen, VerticalMessage,
 };
+use super::score_noise::add_score_noise;
 use super::work::{Participant, PartyBatch};
 use super::{PROTOCOL_ID, WORD, authority_pair, open_words, seal_info, word_bytes};
 use crate::job::{AcceptanceMinimums, AuthorityKey, Manifest, RosterEntry, roster_root};
@@ -140,7 +141,10 @@ struct BatchSight {
     products: Vec<Vec<i64>>,
 }
 
-/// One batch, from the same functions as the parties use; `position` names its noise.
+/// One batch, from the same functions as the parties use; `position` names its label noise.
+///
+/// The scores have no noise. That favours every attacker: a passive party knows its own noise, and the others' only blurs the
+/// residuals.
 fn one_batch(
     spec: &VerticalSpec,
     data: &JobData,
@@ -152,6 +156,18 @@ fn one_batch(
     for (own, weights) in data.features.iter().zip(&*weights).skip(1) {
         passive.iter_mut().zip(weights.scores(own, rows).iter()).for_each(|(sum, z)| *sum += z);
     }
+    finish_batch(spec, data, weights, rows, passive, position)
+}
+
+/// The rest of a batch, once the label holder has opened the `passive` parties' summed scores.
+fn finish_batch(
+    spec: &VerticalSpec,
+    data: &JobData,
+    weights: &mut [PartyWeights],
+    rows: &[u32],
+    passive: Vec<i64>,
+    position: usize,
+) -> BatchSight {
     let own = weights[0].scores(&data.features[0], rows);
     let scores: Vec<i64> = passive.iter().zip(own.iter()).map(|(a, b)| a + b).collect();
     let seed = seed("noise", position);
@@ -653,13 +669,13 @@ fn relative(a: &[Vec<f64>], b: &[Vec<f64>]) -> f64 {
 const SPLIT: [usize; 3] = [2, 3, 3];
 const SPLIT_ROWS: u32 = 48;
 
-/// What the card admits: the label holder knows how the joint rows of the passive parties lie to each
+/// Without noise on the scores, the label holder would know how the joint rows of the passive parties lie to each
 /// other, after somewhat more epochs than they have features (6 here).
 ///
 /// Relative error after 20 epochs: 5.5e-7 with label noise, which the label holder knows and which moves
 /// the scores in all directions; 0.13 without. After 4 epochs: 0.51 and 0.67.
 #[test]
-fn the_label_holder_learns_the_gram_matrix() {
+fn exact_scores_would_reveal_the_gram_matrix() {
     let data = JobData::new(5, &SPLIT, SPLIT_ROWS as usize, 1.0);
     let joint = |row: u32| data.features[1..].iter().flat_map(move |own| own.row(row).iter());
     let real: Vec<Vec<f64>> = (0..SPLIT_ROWS)
@@ -826,7 +842,7 @@ fn a_label_holder_that_sends_false_gradients_reads_a_column() {
 /// One training batch with all roles, their messages and what they hide.
 struct BatchExchange {
     rows: Vec<u32>,
-    /// Of every passive party.
+    /// Of every passive party, with its noise.
     own_scores: Vec<Vec<i64>>,
     ciphertexts: Vec<Vec<u8>>,
     /// The same as the label holder reads them: without the cover.
@@ -1057,8 +1073,12 @@ fn exchange(data: &JobData, mut weights: Vec<PartyWeights>, number: u64) -> Batc
         })
         .collect();
     assert_eq!(vectors[0], vectors[1]);
-    let before: Vec<_> =
+    let mut before: Vec<_> =
         weights.iter().zip(&data.features).map(|(own, data)| own.scores(data, &rows)).collect();
+    for (party, scores) in before.iter_mut().enumerate().skip(1) {
+        let target = &super::spec(&manifest).unwrap().target_kind;
+        add_score_noise(target, &own(party).score_noise_seed(0), &rows, scores).unwrap();
+    }
     for (i, gradient) in (1..).zip(&gradients) {
         let gradient = Signed::sign(gradient.clone(), &parties[0].1).signed().clone();
         let moved = (&data.features[i], &mut weights[i]);
@@ -1151,9 +1171,8 @@ fn a_batch_in_messages_equals_one_in_numbers() {
         let sent = exchange(&data, weights.clone(), number);
         let spec = spec(&[2, 3, 2], LabelPrivacy::Visible, 20, ROWS);
         let mut plain = weights;
-        let seen = one_batch(&spec, &data, &mut plain, &sent.rows, 0);
+        let seen = finish_batch(&spec, &data, &mut plain, &sent.rows, sent.passive_scores, 0);
         assert_eq!(sent.residuals, seen.residuals);
-        assert_eq!(sent.passive_scores, seen.passive);
         for (sent, plain) in sent.weights.iter().zip(&plain).skip(1) {
             assert_eq!(sent.hash(), plain.hash());
         }
@@ -1251,9 +1270,17 @@ fn the_bytes_of_a_batch_fit_another_split() {
     let (other, moved) = turned(&data, &weights, &regrouping(OTHER));
     let sent = exchange(&data, weights.clone(), 3);
     let s = sent.rows.len();
+    let real_scores = |party: usize| weights[party].scores(&data.features[party], &sent.rows);
     let plain = |data: &JobData, weights: &[PartyWeights], party: usize| -> Vec<u64> {
         let (own, columns) = (&data.features[party], data.features[party].columns());
-        let scores = weights[party].scores(own, &sent.rows);
+        let mut scores = weights[party].scores(own, &sent.rows);
+        // The same noise fits either split.
+        let exact = real_scores(party);
+        for ((score, sent), exact) in
+            scores.iter_mut().zip(&sent.own_scores[party - 1]).zip(&*exact)
+        {
+            *score += sent - exact;
+        }
         let mut words = word_bytes(&scores.iter().map(|z| z.cast_unsigned()).collect::<Vec<_>>());
         own.write_columns(&(0..columns).collect::<Vec<_>>(), &sent.rows, &mut words);
         words_of(&words)

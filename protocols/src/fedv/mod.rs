@@ -23,7 +23,7 @@
 //! Read `messages.rs`, `work.rs` and `linear.rs` first, and then the machines: `party`, `authority.rs` and `aggregator`.
 //!
 //! A batch: each passive party p uploads its scores z_p = X_p w_p, its features X_p and fresh masks,
-//! all under pads and a cover ([`product`]). When all are there, every
+//! all under pads and a cover ([`product`]). In a training, z_p has [noise](score_noise). When all are there, every
 //! authority seals its score key to the label holder L, who opens z = sum_p z_p + z_L, computes the
 //! residuals u, adds label noise, and asks every authority for the products with v_p = u + rho_p, where
 //! rho_p is a keystream that L shares with p. L opens <v_p, x_j> + m_pj and sends it, sealed, to p, who
@@ -37,8 +37,8 @@
 //!
 //! # Security
 //! The aggregator sees ciphertexts, sealed messages and who takes part. An authority sees uniform
-//! vectors v_p. L sees the summed scores of every batch, and so over the epochs the Gram matrix of the
-//! passive parties' joint features; if it sends true gradients, `ScoreExposure` stops roster changes from isolating one
+//! vectors v_p. L sees the summed scores of every training batch with noise, and the final ones
+//! without; if it sends true gradients, `ScoreExposure` stops roster changes from isolating one
 //! party. Authorities cannot open ciphertexts, because only L can remove the cover. A passive party sees its own gradients.
 //! Without label noise they reveal the labels, at once if batches are small (measured in `attack_tests`). All of this fails if L and all authorities collude
 //! (they open every feature), or a passive party and one authority (they open u).
@@ -67,6 +67,7 @@ pub mod linear;
 pub(crate) mod manifest;
 pub mod messages;
 pub mod party;
+pub mod score_noise;
 mod selection;
 #[doc(hidden)]
 pub mod transfer;
@@ -75,7 +76,7 @@ pub mod work;
 
 use std::collections::BTreeSet;
 
-use quorate_crypto::dp::account::sigma_for_zcdp;
+use quorate_crypto::dp::account::{rho_of_sigma, sigma_for_zcdp};
 use quorate_crypto::fe::product::ProductShape;
 use quorate_crypto::keys::{ExchangeKey, Identity, KeyBinding, SharedKey, ZeroSharedSecret};
 use quorate_crypto::merkle::{Hash, hash_long, hash_parts};
@@ -104,6 +105,10 @@ pub const PROTOCOL_ID: u16 = 3;
 /// Bytes of a word.
 const WORD: usize = 8;
 
+/// Accounts round rho up to a multiple of 2^-40. A job's charge is lower by two such steps, so that it fits a budget of exactly
+/// the job's epsilon.
+const CHARGE_ROUNDING: f64 = 2.0 / (1u64 << 40) as f64;
+
 /// What FedV promises.
 pub const CARD: SecurityProperties = SecurityProperties {
     protocol: "FedV (Xu et al., arXiv 2103.03918). Each party keeps its own weights, products are masked, each key \
@@ -124,10 +129,10 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
         Guarantee {
             role: "label holder",
-            learns: "the summed score of every row in every epoch. Over the epochs, these reveal the Gram matrix of \
-                     the passive parties' joint features. It receives no single party's score, weight, feature or \
-                     gradient. But if it knows the features of a few rows, it can compute the discrete features of \
-                     other rows.",
+            learns: "the summed score of every row: with each passive party's noise in every epoch, and exactly at \
+                     the end. Many epochs average the noise out. It receives no single party's score, weight, \
+                     feature or gradient. But a final score can reveal a column that it depends on, especially a \
+                     discrete column.",
         },
         Guarantee {
             role: "passive party",
@@ -149,8 +154,8 @@ pub const CARD: SecurityProperties = SecurityProperties {
                      occur. The first of two authorities learns only the sizes of messages.",
         },
     ],
-    utility: "The result is identical to fixed-point training on the joined rows. Each party uploads once per batch, \
-              and parties do not contact each other.",
+    utility: "The result is identical to fixed-point training on the joined rows with the same noise. Each party \
+              uploads once per batch, and parties do not contact each other.",
     leakage: "See what the label holder learns. If it sends false gradients, the next scores reveal a passive \
               party's features. A job that allows lone changes also reveals a party's approximate scores to the \
               label holder. This happens if an epoch lacks that party, or if feature selection leaves only that \
@@ -223,11 +228,12 @@ pub fn label_charge(manifest: &Manifest) -> Option<Charge> {
     if !spec.needs_target() {
         return None;
     }
+    // As much as all epochs together, each of which has every label in one batch.
+    let rho = rho_of_sigma(sigma_for_zcdp(epsilon, 1, delta));
     let noise = NoiseSpec {
         unit: Unit::Record,
         mechanism: Mechanism::Gaussian,
-        // As much as all epochs together, each of which has every label in one batch.
-        multiplier: sigma_for_zcdp(epsilon, 1, delta),
+        multiplier: (0.5 / (rho - CHARGE_ROUNDING)).sqrt(),
         clip: 1.0,
         epsilon: f64::INFINITY,
         delta,

@@ -16,6 +16,7 @@ use super::messages::{
     BatchFields, BatchFreeze, BatchOpen, BatchPurpose, Commit, EpochOpen, EpochSecret, Gradient,
     ProductAsk, ProductKey, ScoreKey, SeedShare, root_of, trained_hash,
 };
+use super::score_noise::add_score_noise;
 use super::{
     WORD, authority_pair, check_members, open_words, passive, seal, seal_info, shape_of, spec,
     word_bytes,
@@ -62,6 +63,12 @@ impl Participant<'_> {
     pub fn noise_seed(&self, (epoch, counter): (u32, u32)) -> Secret<[u8; 32]> {
         let parts: [&[u8]; 2] = [&epoch.to_le_bytes(), &counter.to_le_bytes()];
         self.seed("quorate/vertical-label-noise/1", &parts)
+    }
+
+    /// Returns the seed of the noise on this party's scores in an `epoch`, whatever its shuffles and attempts.
+    #[must_use]
+    pub fn score_noise_seed(&self, epoch: u32) -> Secret<[u8; 32]> {
+        self.seed("quorate/vertical-score-noise/1", &[&epoch.to_le_bytes()])
     }
 
     /// This party's contribution to the order of an epoch, or to the key of an alignment.
@@ -260,7 +267,7 @@ impl Participant<'_> {
         Ok((contributions, trained))
     }
 
-    /// A passive party's ciphertext of one batch: words to upload.
+    /// A passive party's ciphertext of one batch: words to upload. Only final scores have no noise.
     ///
     /// # Errors
     /// [`Code::Malformed`] when the scheme refuses.
@@ -272,8 +279,13 @@ impl Participant<'_> {
         (features, weights): (&PartyFeatures, &PartyWeights),
     ) -> Result<Vec<u8>, Rejection> {
         let keys = (entry(roster, self.me)?, entry(roster, &spec(self.manifest)?.holder)?);
-        let scores = weights.scores(features, batch.rows);
+        let mut scores = weights.scores(features, batch.rows);
         let train = batch.fields.purpose == BatchPurpose::Train;
+        if train {
+            let seed = self.score_noise_seed(batch.fields.epoch);
+            add_score_noise(&spec(self.manifest)?.target_kind, &seed, batch.rows, &mut scores)
+                .map_err(|e| Rejection::new(Code::Malformed, e.to_string()))?;
+        }
         let spec = spec(self.manifest)?;
         let columns = weights.kept(spec);
         let shape = ProductShape {

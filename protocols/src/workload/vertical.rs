@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::{
@@ -10,6 +10,7 @@ use super::{
     within,
 };
 use crate::json::Hex32;
+use crate::policy::OWNER_DELTA;
 use crate::wire::{MAX_MESSAGE_BYTES, Name};
 
 pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
@@ -242,7 +243,7 @@ impl VerticalModel {
 
 /// A vertical training job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, from = "WrittenSpec")]
 pub struct VerticalSpec {
     /// The columns of each party. Limits: 3 to 64 blocks, or 2 with `lone_scores`, sorted by party; at most 16,384 features in total.
     pub blocks: Vec<Block>,
@@ -281,12 +282,12 @@ pub struct VerticalSpec {
     /// Fraction of the previous step that the next step keeps, in linear models. Default: `0.0`. Limits: 0 to 0.999.
     #[serde(default)]
     pub momentum: f64,
-    /// How the labels are hidden from the other parties. Default: `{ noise = { epsilon = 4.0, delta = 1e-5 } }`.
+    /// How the labels are hidden from the other parties. Default: `{ noise = { epsilon = 4.0, delta = 1e-6 } }`.
     #[serde(default = "default_labels")]
     pub labels: LabelPrivacy,
     /// Whether parties upload their columns only once. Over five epochs, this halves the traffic. The label holder
     /// keeps the encrypted columns in memory, 8 bytes a value, and the authorities see which positions of the aligned
-    /// order form a batch. Default: `false` in a job file; `true` with flags and with schemas in Python, from two epochs on.
+    /// order form a batch. Default: `true` from two epochs on, unless the job has `selection`.
     #[serde(default)]
     pub static_features: bool,
     /// Whether the parties of two epochs may differ by fewer than `k_min` + `colluders`. The label holder can then
@@ -297,9 +298,70 @@ pub struct VerticalSpec {
     pub max_rows: u64,
 }
 
-/// Noise that hides a label within epsilon 4.
+/// Noise that costs exactly a store's default budget.
 const fn default_labels() -> LabelPrivacy {
-    LabelPrivacy::Noise { epsilon: 4.0, delta: 1e-5 }
+    LabelPrivacy::Noise { epsilon: 4.0, delta: OWNER_DELTA }
+}
+
+/// A [`VerticalSpec`] as it is read, because the default of `static_features` depends on other keys. Stored manifests need the
+/// same fields in the same order.
+#[derive(Deserialize)]
+#[serde(rename = "VerticalSpec", expecting = "struct VerticalSpec", deny_unknown_fields)]
+struct WrittenSpec {
+    blocks: Vec<Block>,
+    #[serde(alias = "label_holder")]
+    holder: Name,
+    target: String,
+    target_kind: TargetKind,
+    identifiers: Vec<String>,
+    model: VerticalModel,
+    #[serde(default)]
+    l2: f64,
+    #[serde(default)]
+    selection: f64,
+    #[serde(default)]
+    epochs: u32,
+    #[serde(default)]
+    batch: u32,
+    #[serde(default)]
+    learning_rate: f64,
+    #[serde(default)]
+    momentum: f64,
+    #[serde(default = "default_labels")]
+    labels: LabelPrivacy,
+    #[serde(default, deserialize_with = "read_written_bool")]
+    static_features: Option<bool>,
+    #[serde(default)]
+    lone_changes: bool,
+    max_rows: u64,
+}
+
+fn read_written_bool<'de, D: Deserializer<'de>>(reader: D) -> Result<Option<bool>, D::Error> {
+    bool::deserialize(reader).map(Some)
+}
+
+impl From<WrittenSpec> for VerticalSpec {
+    fn from(written: WrittenSpec) -> Self {
+        let saves_traffic = written.epochs > 1 && written.selection == 0.0;
+        Self {
+            blocks: written.blocks,
+            holder: written.holder,
+            target: written.target,
+            target_kind: written.target_kind,
+            identifiers: written.identifiers,
+            model: written.model,
+            l2: written.l2,
+            selection: written.selection,
+            epochs: written.epochs,
+            batch: written.batch,
+            learning_rate: written.learning_rate,
+            momentum: written.momentum,
+            labels: written.labels,
+            static_features: written.static_features.unwrap_or(saves_traffic),
+            lone_changes: written.lone_changes,
+            max_rows: written.max_rows,
+        }
+    }
 }
 
 impl VerticalSpec {

@@ -182,16 +182,14 @@ fn a_scoring_job_repeats_the_scores_of_its_training_after_a_restart_and_a_late_c
             let scores = if name == "lender" { "--scores scores.csv" } else { "" };
             format!("party {own} --job {job} --authority {} {scores}", urls[0])
         };
-        let run_job = |world: &mut Testbed, job: &str, ending: &str, pauses: bool| {
+        let run_job = |world: &mut Testbed, job: &str, ending: &str| {
             world.start("lender", &take_part("lender", job, ending, ""));
             world.start("network", &take_part("network", job, ending, "--seen-alone"));
             let first = world.attempt(&take_part("bureau", job, ending, ""));
             let said = text(&first.stdout) + &text(&first.stderr);
             assert_says(&said, &["column late_payments: your score explains"]);
-            assert_eq!(first.status.code(), Some(if pauses { 3 } else { 0 }), "{model}");
-            if pauses {
-                world.run(&take_part("bureau", job, ending, "--seen-alone"));
-            }
+            assert_eq!(first.status.code(), Some(3), "{model}");
+            world.run(&take_part("bureau", job, ending, "--seen-alone"));
             ["lender", "network"].into_iter().for_each(|name| world.ends(name));
             let scores = read(world, "scores.csv");
             assert!(scores.lines().next().unwrap().ends_with(",(others)"), "{scores}");
@@ -213,7 +211,7 @@ fn a_scoring_job_repeats_the_scores_of_its_training_after_a_restart_and_a_late_c
             &world,
             &format!("--vertical lender.toml bureau.toml network.toml --model {model}"),
         );
-        let trained = run_job(&mut world, &training, "", model.starts_with("boost"));
+        let trained = run_job(&mut world, &training, "");
         assert!(trained.0.len() > 30 && trained.0["c2500"].len() == 2, "{trained:?}");
         assert_says(&world.log("lender"), &["of 41 rows without a label have no joint score"]);
 
@@ -221,7 +219,7 @@ fn a_scoring_job_repeats_the_scores_of_its_training_after_a_restart_and_a_late_c
         ["auth", "agg"].iter().for_each(|store| wait_for_unlock(&world.path(store)));
         serve(&mut world, Some(urls.clone()));
         let scoring = create(&world, &format!("--predict {}", &training[..12]));
-        assert_eq!(run_job(&mut world, &scoring, "-june", true), trained, "{model}");
+        assert_eq!(run_job(&mut world, &scoring, "-june"), trained, "{model}");
     }
 }
 

@@ -45,7 +45,7 @@ fn how_many_rows_are_common_is_for_the_parties_of_the_job() {
     let table = "id,x,late\n".to_owned() + &(0..40).map(rows).collect::<String>() + "c40,1,\n";
     let table = world.write("rows.csv", &table);
     let names = ["bureau", "lender", "shop"];
-    let mut parties = names.map(|name| world.spawn(name, &table, &["--job", &job]));
+    let mut parties = names.map(|name| world.spawn(name, &table, &["--job", &job, "--seen-alone"]));
     assert!(parties.iter_mut().all(ChildProcess::ends));
     let url = format!("{}/v1/jobs/{job}/vertical/view?party=outsider", world.aggregator);
     let view = Runtime::new().unwrap().block_on(async {
@@ -98,7 +98,8 @@ fn a_store_holds_as_many_events_for_a_table_of_any_size() {
         let table = "id,x,late\n".to_owned() + &(0..rows).map(row).collect::<String>();
         let table = world.write("rows.csv", &table);
         let names = ["bureau", "lender", "shop"];
-        let mut parties = names.map(|name| world.spawn(name, &table, &["--job", job.trim()]));
+        let mut parties =
+            names.map(|name| world.spawn(name, &table, &["--job", job.trim(), "--seen-alone"]));
         assert!(parties.iter_mut().all(ChildProcess::ends));
         names.map(|name| world.run(&format!("log --store {name}")).matches("batch.").count())
     });

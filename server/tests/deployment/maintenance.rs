@@ -61,14 +61,14 @@ fn create(world: &Testbed, flags: &str) -> String {
 fn finish(world: &mut Testbed, kind: WorkloadKind, job: &str, data: &str) {
     let parties = &PARTIES[..if kind == WorkloadKind::Payments { 4 } else { 3 }];
     for name in parties {
-        let model = if kind == WorkloadKind::Train {
-            format!("--model {name}-Train.json")
-        } else {
-            String::new()
+        let flags = match kind {
+            WorkloadKind::Train => format!("--model {name}-Train.json"),
+            WorkloadKind::Vertical => "--seen-alone".to_owned(),
+            _ => String::new(),
         };
         world.start(
             name,
-            &format!("party --store {name} --data {name}-{data}.csv --job {} {model}", job.trim()),
+            &format!("party --store {name} --data {name}-{data}.csv --job {} {flags}", job.trim()),
         );
     }
     parties.iter().for_each(|name| world.ends(name));

@@ -38,7 +38,7 @@ use outcome::VerticalDemoOutcome;
 const COLLUDERS: u32 = 0;
 
 /// delta of the label noise.
-const DELTA: f64 = 1e-5;
+const DELTA: f64 = quorate_protocols::policy::OWNER_DELTA;
 
 /// Batches of an epoch, roughly.
 const BATCHES: usize = 16;

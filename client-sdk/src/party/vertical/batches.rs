@@ -80,6 +80,7 @@ impl VerticalRun<'_> {
                 self.encrypted(label, &words).await
             }
             VerticalPartyWork::Encrypt { epoch, fields, nonce } => {
+                self.agree_to_scores(&fields)?;
                 let label = fields.label(&self.manifest);
                 let at = self.order(&epoch).await?;
                 let words = self.compute(&at, fields, move |it| it.encrypt(nonce)).await??;

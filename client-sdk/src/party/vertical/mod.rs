@@ -4,8 +4,8 @@
 //! committed before anything leaves, and what the stored machine still wants to send or to compute,
 //! [`VerticalPartyJob::requests`] says. Work that is repeated after a crash gives the same bytes.
 //!
-//! The check whether a party's score reveals one of its columns samples 20,000 rows. A linear training warns before the first
-//! batch and at the end, and a model file of trees lists such columns under `revealed`. With `selection`, a party drops columns
+//! The check whether a party's score reveals one of its columns samples 20,000 rows. It precedes the final scores of a
+//! training, and the alignment of a scoring job. A model file of trees lists such columns under `revealed`. With `selection`, a party drops columns
 //! after at least 8 batches, and keeps at least one unless it holds the labels.
 
 mod batches;
@@ -16,7 +16,7 @@ mod service;
 mod transfer;
 pub(super) mod trees;
 
-use parts::{LINEAR_SCORES_REVEAL, check_revealed, keep_linear_part, load_linear_part};
+use parts::{check_revealed, keep_linear_part, load_linear_part};
 use rows::align_rows;
 use service::{look, mark, submit, tell};
 use std::collections::{BTreeMap, HashSet};
@@ -28,7 +28,7 @@ use quorate_crypto::sum::Label;
 use quorate_models::internal::LinearPart;
 use quorate_protocols::fedv::executor::BatchOpening;
 use quorate_protocols::fedv::linear::{PartyFeatures, PartyWeights, Targets, decisions};
-use quorate_protocols::fedv::messages::VerticalMessage;
+use quorate_protocols::fedv::messages::{BatchFields, BatchPurpose, VerticalMessage};
 use quorate_protocols::fedv::party::{VerticalPartyEvent, VerticalPartyJob, VerticalPartyOutput};
 use quorate_protocols::fedv::work::{Order, Participant};
 use quorate_protocols::fedv::{label_charge, spec, tree_spec};
@@ -118,6 +118,7 @@ struct VerticalRun<'a> {
     id: String,
     manifest: Arc<Manifest>,
     machine: Host<VerticalPartyJob>,
+    table: &'a Table,
     rows: Vec<u32>,
     data: Arc<AlignedData>,
     weights: PartyWeights,
@@ -180,10 +181,8 @@ pub(super) async fn run(
             (machine, rows)
         }
         None => {
-            match &earlier {
-                Some(part) => check_revealed(party, &part.revealed, false)?,
-                None if spec(&manifest)?.holder == party.name || party.is_seen_alone() => {}
-                None => party.report(&PartyEvent::DataNote { detail: LINEAR_SCORES_REVEAL.into() }),
+            if let Some(part) = &earlier {
+                check_revealed(party, &part.revealed, false)?;
             }
             can_pay(party, &job, admitted.manifest()).await?;
             let AlignedParty { machine, said, rows } = align_rows(party, &admitted, &table).await?;
@@ -281,7 +280,7 @@ impl<'a> VerticalRun<'a> {
         admitted: AdmittedJob,
         machine: Host<VerticalPartyJob>,
         rows: Vec<u32>,
-        table: &Table,
+        table: &'a Table,
         earlier: Option<&LinearPart>,
     ) -> Result<Self, PartyError> {
         let (job, manifest) = (admitted.id(), Arc::clone(admitted.manifest()));
@@ -327,6 +326,7 @@ impl<'a> VerticalRun<'a> {
             job,
             id,
             machine,
+            table,
             rows,
             data: Arc::new(AlignedData { features, targets }),
             weights,
@@ -348,7 +348,11 @@ impl<'a> VerticalRun<'a> {
             }
             let event = VerticalPartyEvent::View(Box::new(shown.view.clone()));
             let outputs = self.apply(event, Batch::new()).await?;
-            let pursued = self.pursue(outputs).await?;
+            let pursued = match self.pursue(outputs).await {
+                // The job has ended without these scores, so no consent is left to ask for.
+                Err(PartyError::RevealingScores(_)) if shown.outcome.is_some() => Pursued::Nothing,
+                pursued => pursued?,
+            };
             if let Some(outcome) = shown.outcome {
                 return self.finished(outcome).await;
             }
@@ -369,6 +373,20 @@ impl<'a> VerticalRun<'a> {
             };
             shown = look(self.party, &self.job, seen, MAX_WAIT_MS).await?;
         }
+    }
+
+    /// Pauses a training before its first batch of final scores, if they give columns away.
+    ///
+    /// The machine takes batches only in order (V11), and no gradient after the last epoch, so this covers all later batches.
+    fn agree_to_scores(&self, fields: &BatchFields) -> Result<(), PartyError> {
+        let is_first = fields.purpose == BatchPurpose::Score && fields.counter == 0;
+        // A party that has consented is warned at the end.
+        if !is_first || !spec(&self.manifest)?.needs_target() || self.party.is_seen_alone() {
+            return Ok(());
+        }
+        let name = &self.party.name;
+        let part = LinearPart::new(&self.manifest, name, self.table, &self.rows, &self.weights);
+        check_revealed(self.party, &part.map_err(learn)?.revealed, false)
     }
 
     async fn finished(&self, outcome: Outcome) -> Result<VerticalFinished, PartyError> {
@@ -410,6 +428,7 @@ impl<'a> VerticalRun<'a> {
         // The order of the rows that are only scored is none.
         orders.truncate(spec.epochs as usize);
         let mut noise = Vec::new();
+        let mut score_noise = Vec::new();
         if spec.holder == self.party.name {
             let trained = self.machine.trained().unwrap_or(&[]);
             let rows = trained.iter().map(|byte| byte.count_ones()).sum::<u32>();
@@ -419,6 +438,9 @@ impl<'a> VerticalRun<'a> {
                 (0..batches).map(seed).collect()
             };
             noise = (0..spec.epochs).map(of_epoch).collect();
+        } else {
+            let of_epoch = |epoch| Hex32(*own.score_noise_seed(epoch).expose());
+            score_noise = (0..spec.epochs).map(of_epoch).collect();
         }
         Ok(VerticalReplay {
             party: self.party.name.clone(),
@@ -426,6 +448,7 @@ impl<'a> VerticalRun<'a> {
             weights: Hex32(*own.weights_seed().expose()),
             orders,
             noise,
+            score_noise,
         })
     }
 

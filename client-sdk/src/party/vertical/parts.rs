@@ -17,11 +17,6 @@ use crate::party::{PartyCore, PartyError, PartyEvent};
 use crate::store::{Batch, Store, folder};
 use crate::vertical::trees::{TreePart, warn_of_revealed};
 
-/// What a party without labels is told before the first batch of a linear model.
-pub const LINEAR_SCORES_REVEAL: &str = "in every batch, the label holder sees the other parties' \
-    summed score of each row, also with the final weights, which can reveal a dominant column. Stop the party now, unless you \
-    consent; --seen-alone says so, and a later scoring job may need it";
-
 const LINEAR_PART: &str = "part/";
 
 /// Returns the key of a finished job's [`LinearPart`] among the weights. Erasing the job's rows keeps it.

@@ -129,6 +129,10 @@ impl VerticalPartyJob {
         let BatchStep::Submitted { nonce, .. } = working.step else {
             return Ok(());
         };
+        // Final scores have no noise, so the weights must stay those for which the party has agreed to send them.
+        if working.open.fields.purpose == BatchPurpose::Score {
+            return Ok(());
+        }
         let claimed = gradient.peek()?;
         // An older one stays in view until the next comes.
         if claimed.label != working.label || claimed.to != self.me {

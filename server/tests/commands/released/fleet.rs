@@ -70,7 +70,11 @@ impl ReleasedFleet {
         let flag = |[.., address]: &[&str; 3]| format!("--authority http://{address}");
         let authorities = Vec::from_iter(self.list_authorities().iter().map(flag)).join(" ");
         for (name, file, options) in &job.parties {
-            let (id, options) = (&job.id, options.join(" "));
+            let (id, mut options) = (&job.id, options.join(" "));
+            if job.kind == "vertical" {
+                // The final scores of so few columns reveal them.
+                options += " --seen-alone";
+            }
             let arguments = format!(
                 "party --name {name} --store party-{name} --data {file} --job {id} \
                  --aggregator http://{AGGREGATOR} {authorities} {options}"

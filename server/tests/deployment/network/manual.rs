@@ -163,7 +163,7 @@ for job in trees alpha truex; do
   quorate party --store store --data may.csv --job $(cat ../agg/$job.job) --model $job.json
 done
 case $(hostname) in bank-1) own=lender ;; bank-2) own=bureau ;; *) own=network ;; esac
-quorate party --store store --data EXAMPLES/$own.csv --job $(cat ../agg/fedv.job) --model fedv.json
+quorate party --store store --data EXAMPLES/$own.csv --job $(cat ../agg/fedv.job) --model fedv.json --seen-alone
 cp EXAMPLES/payments/$(hostname | tr -d -).csv labelled.csv
 ```
 

@@ -7,6 +7,7 @@
 //! parties (each check has a test of its own), broken disks, and the content of the alignment's uploads. The only randomness is the seed's.
 
 pub mod fuzz;
+pub mod holder_view;
 mod rows;
 pub mod trees;
 
@@ -25,10 +26,11 @@ use quorate_protocols::fedv::linear::{
     FEATURE_BITS, PartyFeatures, PartyWeights, Targets, residuals,
 };
 use quorate_protocols::fedv::messages::{
-    BatchFields, BatchFreeze, BatchPurpose, EpochOpen, ScoreKey, SeedShare, VerticalMessage,
-    VerticalPartyView, trained_hash,
+    BatchFields, BatchFreeze, BatchPurpose, EpochOpen, Gradient, ScoreKey, SeedShare,
+    VerticalMessage, VerticalPartyView, trained_hash,
 };
 use quorate_protocols::fedv::party::{self, Mixed, VerticalPartyJob, VerticalPartyWork};
+use quorate_protocols::fedv::score_noise::add_score_noise;
 use quorate_protocols::fedv::work::{
     Order, Participant, PartyBatch, row_bits, stored_rows, with_stored,
 };
@@ -168,6 +170,8 @@ struct FinishedBatch {
     fields: BatchFields,
     roster: Vec<Name>,
     rows: Vec<u32>,
+    /// The passive parties' summed scores, as the label holder has opened them.
+    others: Vec<i64>,
 }
 
 enum Parcel {
@@ -203,6 +207,10 @@ fn load<T: DeserializeOwned>(bytes: &[u8]) -> T {
 
 impl VerticalSimulation {
     fn new(seed: u64, plan: RunPlan) -> Self {
+        Self::with_manifest(seed, plan, |_| {})
+    }
+
+    fn with_manifest(seed: u64, plan: RunPlan, edit: impl FnOnce(&mut Manifest)) -> Self {
         let mut rng = ChaCha20Rng::seed_from_u64(seed);
         let aggregator_identity = Identity::generate(&mut rng);
         let authorities: Vec<AuthoritySim> = (0..plan.authorities)
@@ -261,7 +269,8 @@ impl VerticalSimulation {
             authorities.iter().map(|sim| &sim.identity),
             spec,
         );
-        let manifest = Manifest { title: "simulated".into(), salt, ..plain };
+        let mut manifest = Manifest { title: "simulated".into(), salt, ..plain };
+        edit(&mut manifest);
         // Every party has the common rows and some of its own, in an order of its own.
         let count = plan.rows.0 + plan.rows.1;
         let identifiers: Vec<Vec<u32>> = (0..plan.features.len())
@@ -610,7 +619,11 @@ impl VerticalSimulation {
                     )?;
                     let roster = executor.epoch.roster.iter();
                     let roster = roster.map(|entry| entry.party.clone()).collect();
-                    Ok((FinishedBatch { fields, roster, rows: rows.to_vec() }, gradients, weights))
+                    let own = executor.weights.scores(executor.features, rows);
+                    let others = opening.scores.iter().zip(own.iter()).map(|(sum, own)| sum - own);
+                    let others = others.collect();
+                    let done = FinishedBatch { fields, roster, rows: rows.to_vec(), others };
+                    Ok((done, gradients, weights))
                 });
                 let label = fields.label(&manifest);
                 let event = party::VerticalPartyEvent::Combined { label, gradients };
@@ -931,11 +944,20 @@ impl VerticalSimulation {
             i64::try_from(sum).unwrap_or_else(|_| panic!("a score leaves 64 bits"))
         };
         for batch in &self.opened {
-            let mut scores = Vec::new();
-            for output in 0..outputs {
-                for row in &batch.rows {
-                    scores.push(score(&models, &batch.roster, *row, output));
+            let mut scores = vec![0; outputs * batch.rows.len()];
+            for party in self.parties.iter().filter(|party| batch.roster.contains(&party.name)) {
+                let alone = std::slice::from_ref(&party.name);
+                let mut partial = Vec::new();
+                for output in 0..outputs {
+                    partial
+                        .extend(batch.rows.iter().map(|row| score(&models, alone, *row, output)));
                 }
+                if party.name != holder.name {
+                    let seed =
+                        party.participant(&self.manifest).score_noise_seed(batch.fields.epoch);
+                    add_score_noise(&spec.target_kind, &seed, &batch.rows, &mut partial).unwrap();
+                }
+                scores.iter_mut().zip(partial).for_each(|(sum, own)| *sum += own);
             }
             let seed = own.noise_seed(batch.fields.position());
             let residuals = residuals(spec, targets, &batch.rows, &scores, &seed)
@@ -1124,6 +1146,35 @@ pub fn refusal_of_rotated_keys(seed: u64, plan: RunPlan) -> Rejection {
     let entry = RosterEntry::of(&party.name, party.entry.epoch + 1, &identity);
     let rejection = world.tell_aggregator(world.join(&entry, &identity));
     rejection.unwrap_or_else(|| panic!("the aggregator took other keys"))
+}
+
+/// Returns whether a passive party would move its weights by a signed gradient for a batch of this `purpose`.
+///
+/// # Panics
+/// If the job has no such batch.
+#[must_use]
+pub fn takes_gradient(seed: u64, plan: RunPlan, purpose: BatchPurpose) -> bool {
+    let mut world = VerticalSimulation::new(seed, plan);
+    while world.job().outcome().is_none() {
+        world.step();
+        let [holder, party, ..] = world.parties.as_slice() else { panic!("two parties") };
+        let mut view = world.job().view(&party.name);
+        let (Some(machine), Some(batch)) = (&party.machine, &view.batch) else { continue };
+        let machine: VerticalPartyJob = load(machine);
+        let fields = batch.peek().unwrap().fields;
+        let label = fields.label(&world.manifest);
+        if fields.purpose != purpose || !party.uploads.contains_key(&label) {
+            continue;
+        }
+        assert_eq!(machine.state_name(), "Submitted");
+        let gradient = Gradient { label, to: party.name.clone(), sealed: Vec::new() };
+        view.gradient = Some(Signed::sign(gradient, &holder.identity).signed().clone());
+        let mut cx =
+            Context { now_ms: world.now_ms, identity: &party.identity, rng: &mut world.rng };
+        let event = party::VerticalPartyEvent::View(Box::new(view));
+        return machine.handle(&mut cx, event).unwrap().0.state_name() == "Applying";
+    }
+    panic!("the job has no such batch")
 }
 
 /// How a job ends that parties leave, each with its reason once so many batches are opened; with where it

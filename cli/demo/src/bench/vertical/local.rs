@@ -12,7 +12,7 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::vertical::plaintext_reference::JoinedRows;
+use quorate_client::vertical::plaintext_reference::{BatchNoise, JoinedRows};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, hash_parts, leaf_hash, root};
 use quorate_crypto::psi::TAG_BYTES;
@@ -406,9 +406,14 @@ impl<'a> LocalJob<'a> {
         let targets = self.rows.targets(rows);
         let numbers: Vec<u32> = (0..u32::try_from(rows.len())?).collect();
         let joined = JoinedRows { spec, blocks: &blocks, targets: &targets, trained: &numbers };
-        let holder = &self.holder;
-        let own = holder.participant(&self.manifest);
-        Ok(joined.step(models, &numbers, &own.noise_seed(position))?)
+        let label_seed = self.holder.participant(&self.manifest).noise_seed(position);
+        let score_seeds = Vec::from_iter(spec.blocks.iter().map(|block| {
+            let mut passive = self.passive.iter().map(|party| party.participant(&self.manifest));
+            let party = passive.find(|party| *party.me == block.party)?;
+            Some(party.score_noise_seed(position.0))
+        }));
+        let noise = BatchNoise { labels: &label_seed, scores: &score_seeds, positions: rows };
+        Ok(joined.step(models, &numbers, &noise)?)
     }
 
     /// The parties, and what they can reach.

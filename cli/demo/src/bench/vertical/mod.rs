@@ -140,7 +140,7 @@ fn spec(args: &BenchVertical, columns: &[usize]) -> anyhow::Result<VerticalSpec>
         momentum: 0.5,
         labels: match args.label_epsilon {
             0.0 => LabelPrivacy::Visible,
-            epsilon => LabelPrivacy::Noise { epsilon, delta: 1e-5 },
+            epsilon => LabelPrivacy::Noise { epsilon, delta: 1e-6 },
         },
         static_features: false,
         lone_changes: false,

@@ -3,15 +3,17 @@
 use std::collections::BTreeSet;
 
 use quorate_protocols::fedv::linear::{label_sensitivity, label_sigma};
+use quorate_protocols::fedv::messages::BatchPurpose;
 use quorate_protocols::fedv::{ScoreExposure, label_charge, spec};
 use quorate_protocols::job::AcceptanceMinimums;
+use quorate_protocols::policy::OWNER_DELTA;
 use quorate_protocols::rejection::{Code, Culprit};
 use quorate_protocols::round::aggregator::Outcome;
-use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{LabelPrivacy, VerticalModel, Workload};
+use quorate_protocols::wire::{Name, decode, encode};
+use quorate_protocols::workload::{LabelPrivacy, VerticalModel, VerticalSpec, Workload};
 use quorate_simulation::vertical::{
     FaultRates, RunPlan, job, outcome_without, refusal_of_other_rows, refusal_of_rotated_keys,
-    refusals_of_other_keys, run,
+    refusals_of_other_keys, run, takes_gradient,
 };
 
 fn plan(model: VerticalModel, classes: usize, features: &[usize]) -> RunPlan {
@@ -247,6 +249,14 @@ fn the_rows_to_train_on_are_bound_for_the_job() {
     assert_eq!(rejection.culprits, [Culprit::Party(Name::new("party-0").unwrap())]);
 }
 
+/// Otherwise the label holder could choose the weights behind scores that have no noise, after the party has checked them.
+#[test]
+fn no_gradient_moves_the_weights_between_final_scores() {
+    let base = plan(VerticalModel::Svm, 2, &[1, 2, 2]);
+    assert!(takes_gradient(1, base.clone(), BatchPurpose::Train));
+    assert!(!takes_gradient(1, base, BatchPurpose::Score));
+}
+
 /// Every authority and the label holder charge the whole job once; visible labels cost nothing.
 #[test]
 fn label_noise_is_charged_once_by_who_releases_and_who_owns() {
@@ -273,6 +283,36 @@ fn a_job_costs_what_its_epochs_cost() {
         assert!((charge.noise.rho() as f64 / 2f64.powi(40) / rho - 1.0).abs() < 1e-6);
         assert!((charge.noise.epsilon_of(1) - 4.0).abs() < 1e-6);
         assert_eq!(charge.noise.data_set.as_str(), "labels.party-0");
+    }
+}
+
+#[test]
+fn a_job_fits_a_budget_of_exactly_its_epsilon() {
+    for epsilon in [0.01, 0.1, 0.5, 1.0, 2.0, 3.0, 4.0, 8.0, 10.0] {
+        let labels = LabelPrivacy::Noise { epsilon, delta: OWNER_DELTA };
+        let (manifest, _) = job(1, RunPlan { labels, ..plan(VerticalModel::Svm, 2, &[1, 1, 1]) });
+        let cost = label_charge(&manifest).unwrap().noise.epsilon_of(1);
+        assert!(cost <= epsilon && cost > epsilon - 1e-8, "{cost} instead of {epsilon}");
+    }
+}
+
+#[test]
+fn a_job_file_has_the_defaults_of_flags() {
+    let (manifest, _) = job(1, plan(VerticalModel::Svm, 2, &[1, 1, 1]));
+    let read = |keys: &str| {
+        let mut table = toml::Table::try_from(spec(&manifest).unwrap()).unwrap();
+        table.remove("labels");
+        table.remove("static_features");
+        table.extend(keys.parse::<toml::Table>().unwrap());
+        table.try_into::<VerticalSpec>().unwrap()
+    };
+    assert_eq!(read("").labels, LabelPrivacy::Noise { epsilon: 4.0, delta: 1e-6 });
+    assert!(read("epochs = 2").static_features);
+    for keys in ["epochs = 1", "epochs = 0", "selection = 0.02", "static_features = false"] {
+        assert!(!read(keys).static_features, "{keys}");
+    }
+    for written in [read(""), read("static_features = false")] {
+        assert_eq!(decode::<VerticalSpec>(&encode(&written)).unwrap(), written);
     }
 }
 
