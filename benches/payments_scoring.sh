@@ -34,13 +34,14 @@ aggregator=$!
 "$Q" data payments --rows 12000 --banks 3 --anomaly-rate 0.02 --out data
 head -n 2001 data/network.csv >labelled.csv
 until "$Q" job list >/dev/null 2>&1; do sleep 1; done
+for party in network bank01 bank02 bank03; do "$Q" party decide --store $party --payments --exact >/dev/null; done
 forest=$("$Q" job create --payments network bank01 bank02 bank03 --exact --max-account-queries 100000)
 run_job "$forest" labelled.csv
 
 for payments in 1000 10000; do
 	sed -e 2,2001d -e 's/,[01]$/,/' -e "$((2001 + payments))q" data/network.csv >new.csv
 	start=$(measure)
-	"$Q" predict model.json new.csv data/bank-*.csv --out plain.csv
+	"$Q" predict model.json new.csv data/bank-*.csv --alert-at 0.2 --out plain.csv
 	middle=$(measure)
 	run_job "$("$Q" job create --predict "$forest")" new.csv
 	echo "$payments payments: $((middle - start)) ms in the clear, $(($(measure) - middle)) ms in a job"

@@ -22,6 +22,7 @@ quorate join --store auth agg.invite >/dev/null
 quorate token create analyst --role creator --store agg >token
 for party in network holder outsider "${BANKS[@]}"; do
 	quorate invite "$party" --store auth | cat - agg.invite | quorate join --store "$party" >/dev/null
+	quorate party decide --store "$party" --payments --exact >/dev/null
 done
 
 echo "Training on 8000 payments."

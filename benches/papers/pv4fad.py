@@ -1,6 +1,7 @@
 """Detects anomalous payments under an epsilon, as PV4FAD does (Kadhe et al., arXiv 2310.19304).
 
-Every figure comes from a model that the real roles have trained, on generated payments.
+Every figure comes from a model that the real roles have trained, on generated payments. The scores are those of
+`--exact`. A scoring job's default returns only the alert, as the paper does.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from .report import BarChart, LineChart, Result, Row
 
 METHODS = {"accounts": "by accounts (default)", "forest": "the paper's forest"}
 BANKS = 5
+ALERT_AT = 0.2
 
 
 def train_and_score(setup: Setup, method: str, epsilon: float) -> tuple[Cost, pd.DataFrame]:
@@ -44,12 +46,15 @@ def run(setup: Setup) -> Result:
     lines: dict[str, dict[float, float]] = {}
     for method, name in METHODS.items():
         costs, alone = [], []
+        alerts = {}
         lines[name] = {}
         for epsilon in epsilons:
             show_progress(f"PV4FAD: {name}, epsilon {epsilon}")
             cost, scores = train_and_score(setup, method, epsilon)
             costs.append(cost)
             lines[name][epsilon] = average_precision_score(labels, scores["score"])
+            ranks = (scores["score"] >= ALERT_AT) + scores["alone"]
+            alerts[epsilon] = average_precision_score(labels, ranks)
             alone.append(average_precision_score(labels, scores["alone"]))
         precisions = ", ".join(f"{precision:.3f}" for precision in lines[name].values())
         rows.append(
@@ -57,7 +62,8 @@ def run(setup: Setup) -> Result:
                 name,
                 sum(costs, Cost(0, 0)) * (1 / len(costs)),
                 change=f"{lines[name][4] - fmean(alone):+.3f} AP at epsilon 4 against the network alone",
-                quality=f"AP {precisions} at epsilon {', '.join(map(str, epsilons))}",
+                quality=f"AP {precisions} at epsilon {', '.join(map(str, epsilons))}; "
+                f"{alerts[4]:.3f} at epsilon 4 from alerts at {ALERT_AT}",
             )
         )
         lines[f"alone, {name}"] = dict.fromkeys(epsilons, fmean(alone))

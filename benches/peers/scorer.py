@@ -2,6 +2,8 @@
 
 scorer.py [--payments N]
 
+The scoring jobs are exact, so that whole scores can be compared. An alert takes the same messages.
+
 `growth` is the CPU time of the last tenth of the payments over that of the first. A machine's speed drifts within
 minutes, so a second, fresh consortium repeats the first tenth, and the two take turns with each payment.
 """
@@ -119,6 +121,8 @@ def train(services: Services, count: int) -> tuple[str, pd.DataFrame]:
     size = f"--rows={TRAINING_ROWS + count}"
     binary.run("data", "payments", size, "--banks=3", "--anomaly-rate=0.02", f"--out={data}")
     table = pd.read_csv(data / "network.csv", dtype=str).sort_values("timestamp", kind="stable")
+    for party in ["network", *BANKS]:
+        binary.run("party", "decide", f"--store={services.folder / party}", "--payments", "--exact")
     settings = ["--payments", "network", *BANKS, "--max-account-queries=100000"]
     training, _ = run_job(services, settings, table[:TRAINING_ROWS])
     return training, table[TRAINING_ROWS:].drop(columns="label").reset_index(drop=True)
@@ -135,7 +139,7 @@ def open_scorer(services: Services, training: str, payments: pd.DataFrame) -> It
     with (
         network,
         run_banks(services, "--auto-join", "--keep-running", "--jobs=2") as banks,
-        network.open(training).scorer() as scorer,
+        network.open(training).scorer(exact=True) as scorer,
     ):
         yield Consortium(services, payments, scorer, banks)
 
@@ -167,8 +171,9 @@ def measure_batches(scorer: quorate.PaymentScorer, payments: pd.DataFrame) -> di
 
 def measure_all(services: Services, count: int) -> dict[str, object]:
     training, new = train(services, count)
-    job_seconds = [run_job(services, ["--predict", training], new[:1])[1] for _ in range(JOBS)]
-    run_job(services, ["--predict", training], new)
+    scoring = ["--predict", training, "--exact"]
+    job_seconds = [run_job(services, scoring, new[:1])[1] for _ in range(JOBS)]
+    run_job(services, scoring, new)
     file_scores = pd.read_csv(services.folder / "scores.csv", dtype=str)["score"].map(float)
 
     tenth = count // 10

@@ -15,6 +15,7 @@ use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::NETWORK_COLUMNS;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_protocols::pv4fad::QueryAnswer;
 use quorate_protocols::wire::Name;
 use quorate_service::warning;
 
@@ -45,6 +46,14 @@ pub(super) fn find_bank<'a>(
     banks.into_iter().filter(|bank| is_named_after(file, bank)).max_by_key(|bank| bank.len())
 }
 
+/// Parses --alert-at.
+pub(super) fn parse_threshold(text: &str) -> Result<f64, String> {
+    match text.parse() {
+        Ok(AlertChoice::Score(threshold)) => Ok(threshold),
+        _ => Err("pass a probability between 0 and 1, such as 0.2".to_owned()),
+    }
+}
+
 /// Writes a line for every payment of the first file, or for its `alerts`. The other files hold the banks' accounts.
 pub(super) fn run(
     model: &PaymentsModel,
@@ -52,6 +61,7 @@ pub(super) fn run(
     options: &ReadOptions,
     schema: Option<&str>,
     (alerts, limits): (Option<AlertChoice>, &UnusableLimits),
+    answer: QueryAnswer,
     open: impl FnOnce() -> anyhow::Result<Box<dyn Write>>,
 ) -> anyhow::Result<()> {
     let schema = |party: usize| match schema {
@@ -93,12 +103,16 @@ pub(super) fn run(
     limits.check_names(|| columns.iter())?;
     limits.enforce("", &check)?;
     count_unscored(&lines).iter().for_each(|warning| warning!("{warning}"));
+    for line in &mut lines {
+        line.reduce_to(answer);
+    }
     if let Some(choice) = alerts {
-        lines.retain(|line| line.score.is_some());
-        lines.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
+        lines.retain(|line| line.rank().is_some());
+        lines.sort_by(|a, b| b.rank().unwrap_or(0.0).total_cmp(&a.rank().unwrap_or(0.0)));
         lines.truncate(count_alerts(choice, lines.len()));
+        lines.retain(|line| line.alert != Some(false));
     }
     let mut output = open()?;
-    let written = output.write_all(&PaymentScore::to_csv(&lines, "score")?);
+    let written = output.write_all(&PaymentScore::to_csv(&lines, answer.name_column())?);
     written.and_then(|()| output.flush()).context("cannot write the scores")
 }

@@ -8,7 +8,9 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use quorate_client::api::JobOutcome;
 use quorate_client::clock::now_ms;
-use quorate_client::party::{Party, PartyError, PaymentScore, PaymentScorer, PaymentsPart};
+use quorate_client::party::{
+    Party, PartyError, PaymentScore, PaymentScorer, PaymentsPart, QueryAnswer,
+};
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::payments::record::{AccountRow, Payment};
 use quorate_client::ports::world;
@@ -92,7 +94,8 @@ impl Consortium {
     }
 
     async fn open_scorer(&self) -> Result<PaymentScorer> {
-        Ok(self.world.party("network").await?.scorer(self.training, None).await?)
+        let party = self.world.party("network").await?;
+        Ok(party.scorer_with(self.training, None, QueryAnswer::Score).await?)
     }
 
     /// Scores one payment, and checks that it gets the file's score or a note in time.
@@ -103,8 +106,13 @@ impl Consortium {
         let start = Instant::now();
         let line = scorer.score(&payments[row..=row], &earlier, TIMEOUT).await?.remove(0);
         ensure!(start.elapsed() <= TIMEOUT + Duration::from_millis(1), "late: {line:?}");
-        ensure!(line.alone.is_some() && line.score.is_some() == line.note.is_empty(), "{line:?}");
+        ensure!(
+            line.alone.is_some() && line.answer().is_some() == line.note.is_empty(),
+            "{line:?}"
+        );
         ensure!(line.score.is_none_or(|score| score == self.expected[&row]), "wrong: {line:?}");
+        let is_alert = self.expected[&row] >= 0.2;
+        ensure!(line.alert.is_none_or(|alert| alert == is_alert), "wrong: {line:?}");
         Ok(line)
     }
 
@@ -144,7 +152,7 @@ impl Consortium {
     async fn check_resumes(&self, scorer: &PaymentScorer, bank: &str) -> Result<()> {
         let row = (0..60).find(|row| self.involves(*row, bank)).context("no payment")?;
         let start = Instant::now();
-        while self.score(scorer, row).await?.score.is_none() {
+        while self.score(scorer, row).await?.answer().is_none() {
             ensure!(start.elapsed() < Duration::from_secs(330), "scoring does not resume");
             sleep(Duration::from_secs(5)).await;
         }
@@ -159,7 +167,7 @@ fn single_payments_get_a_files_scores_across_replaced_jobs_which_leave_nothing()
     simulate(async {
         let all = Consortium::train(3, |_| {}).await?;
         let party = all.world.party("network").await?;
-        let scorer = party.scorer(all.training, None).await?;
+        let scorer = party.scorer_with(all.training, None, QueryAnswer::Score).await?;
         // Payments arrive without a pause while each job is replaced.
         for _ in 0..2 {
             sleep(Duration::from_secs(295)).await;
@@ -267,6 +275,31 @@ fn limits_and_strange_banks_give_notes_and_only_a_training_gives_a_scorer() -> R
     })
 }
 
+#[test]
+fn a_scorer_returns_only_alerts_at_its_threshold() -> Result<()> {
+    simulate(async {
+        let all = Consortium::train(3, |_| {}).await?;
+        let party = all.world.party("network").await?;
+        let mut sorted = Vec::from_iter(all.expected.values().copied());
+        sorted.sort_by(f64::total_cmp);
+        let median = sorted[sorted.len() / 2];
+        for threshold in [0.2, median] {
+            let scorer = match threshold == median {
+                true => party.scorer_with(all.training, None, QueryAnswer::AlertAt(median)).await?,
+                false => party.scorer(all.training, None).await?,
+            };
+            let lines = scorer.score(&all.data.payments, &[], Duration::from_secs(60)).await?;
+            for (line, score) in lines.iter().zip(all.expected.values()) {
+                assert_eq!((line.alert, line.score), (Some(*score >= threshold), None));
+            }
+            scorer.close().await;
+        }
+        let unfit = party.scorer_with(all.training, None, QueryAnswer::AlertAt(f64::NAN)).await;
+        assert!(matches!(unfit, Err(PartyError::Config(_))));
+        Ok(())
+    })
+}
+
 /// Two scorers fill both places at the banks, so no successor can begin while they run.
 #[test]
 fn a_job_without_a_successor_ends_and_a_closed_scorer_leaves_nothing_without_the_aggregator()
@@ -283,7 +316,7 @@ fn a_job_without_a_successor_ends_and_a_closed_scorer_leaves_nothing_without_the
         second.close().await;
 
         all.world.aggregator.stop().await?;
-        assert_eq!(all.score(&first, 0).await?.score, None);
+        assert_eq!(all.score(&first, 0).await?.answer(), None);
         first.close().await;
         assert_eq!(list_remains(&all.world.config("network")?.store).await?, [""; 0]);
         Ok(())

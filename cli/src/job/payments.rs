@@ -6,6 +6,7 @@ use quorate_client::api::JobSpec;
 use quorate_client::internal::{
     PaymentsRequest, Remark, choose_quorum, plan_payments, plan_scoring,
 };
+use quorate_client::learn::threshold::AlertChoice;
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;
@@ -15,15 +16,13 @@ use quorate_service::commands::serve::parse_name;
 use super::from_schema::JobFlags;
 use crate::remarks::RemarkSink;
 
-/// The epsilon of a training that names none. `docs/performance.md` has its cost.
-const DEFAULT_EPSILON: f64 = 4.0;
-
 /// The flags of payments jobs.
 #[derive(Debug, Default, Args)]
 pub(super) struct PaymentsFlags {
     /// Names of a payment network and its banks, which train a fraud model and keep it for --predict.
     ///
-    /// The default epsilon is 4, and --exact removes the noise.
+    /// The default epsilon is 4, and a query returns only an alert. --exact removes the noise and returns scores, which
+    /// show the network the severities of each payment's accounts.
     #[arg(long, value_name = "PARTY", num_args = 3.., value_parser = parse_name)]
     #[arg(conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "audit", "predict", "parties"])]
     pub(super) payments: Vec<Name>,
@@ -40,12 +39,20 @@ pub(super) struct PaymentsFlags {
     pub(super) key_holder: Option<Name>,
 }
 
-impl PaymentsFlags {
-    /// Returns the epsilon of a payments training without --epsilon, if this is one and it has noise.
-    pub(super) fn find_default_epsilon(&self, settings: &JobFlags) -> Option<f64> {
-        (!self.payments.is_empty() && !settings.training.exact).then_some(DEFAULT_EPSILON)
-    }
+/// Applies --alert-at to a job that is no evaluation.
+///
+/// # Errors
+/// If the job has no payments, or the choice is no probability.
+pub(super) fn set_threshold(draft: &mut JobSpec, choice: AlertChoice) -> anyhow::Result<()> {
+    let spec = draft.payments.as_mut().context("this job has no payments; remove --alert-at")?;
+    let AlertChoice::Score(threshold) = choice else {
+        bail!("--alert-at of a payments job must be a probability below 1, such as 0.2");
+    };
+    spec.alert_at = Some(threshold);
+    Ok(())
+}
 
+impl PaymentsFlags {
     /// Returns the training of these parties.
     ///
     /// # Errors
@@ -78,9 +85,14 @@ impl PaymentsFlags {
             has_noise: !flags.exact,
         };
         let spec = plan_payments(network.clone(), banks.to_vec(), request);
+        let revealed = match flags.exact {
+            true => format!("a score shows {network} the severities of the payment's two accounts"),
+            false => {
+                format!("an alert near the threshold can show {network} that an account is flagged")
+            }
+        };
         tell(Remark::note(format!(
-            "in its whole life, the model scores at most {} payments, and {} of each account; a score reveals to \
-             {network} the ratings of the payment's two accounts",
+            "in its whole life, the model scores at most {} payments, and {} of each account; {revealed}",
             spec.queries.total, spec.queries.per_account
         )));
         let parties = u32::try_from(self.payments.len())?;

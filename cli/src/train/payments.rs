@@ -5,15 +5,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::internal::{
-    PaymentRules, PaymentsModel, RemarkLevel, pair_scores, score_held_out,
+    PaymentRules, PaymentScore, PaymentsModel, RemarkLevel, pair_scores, score_held_out,
 };
+use quorate_client::learn::metrics::average_precision;
 use quorate_client::payments::bank::AccountBook;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{SchemaDocument, read_text};
-use quorate_protocols::pv4fad::PaymentsParams;
+use quorate_protocols::pv4fad::{DEFAULT_ALERT_AT, PaymentsParams, QueryAnswer};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
 use quorate_service::commands::messages::tell_plain;
+use serde::Serialize;
 
 use super::banks::{Bank, list_banks, tell_remarks};
 use super::job::LocalJob;
@@ -22,6 +24,46 @@ use super::{TRIAL_FRACTION, TrainArgs, TrainingSummary, warn, write};
 use crate::gains::Gains;
 use crate::job::create::TrainingSchemas;
 use crate::predict_payments::{find_bank, read_with};
+
+/// The quality of a deployment's default answers on the validation payments.
+#[derive(Serialize)]
+pub(super) struct AlertFigures {
+    alert_at: f64,
+    alerts: usize,
+    anomalous_alerts: usize,
+    anomalous: usize,
+    /// Of all payments, ranked by `alert` and then by `alone`.
+    average_precision: f64,
+}
+
+impl AlertFigures {
+    /// Measures `lines` with scores, unless none of them is anomalous.
+    fn measure(mut lines: Vec<PaymentScore>) -> Option<Self> {
+        for line in &mut lines {
+            line.reduce_to(QueryAnswer::AlertAt(DEFAULT_ALERT_AT));
+        }
+        let known = lines.iter().filter_map(|line| line.rank().zip(line.label));
+        let (ranks, labels): (Vec<f64>, Vec<bool>) = known.unzip();
+        let anomalous = labels.iter().filter(|is_anomalous| **is_anomalous).count();
+        lines.retain(|line| line.alert == Some(true));
+        (anomalous > 0).then(|| Self {
+            alert_at: DEFAULT_ALERT_AT,
+            alerts: lines.len(),
+            anomalous_alerts: lines.iter().filter(|line| line.label == Some(true)).count(),
+            anomalous,
+            average_precision: average_precision(&ranks, &labels),
+        })
+    }
+
+    pub(super) fn describe(&self) -> String {
+        let Self { alert_at, alerts, anomalous_alerts, anomalous, average_precision } = self;
+        format!(
+            "The table measures scores, but a deployment returns only alerts. At {alert_at}, {alerts} alerts find \
+             {anomalous_alerts} of {anomalous} anomalous payments. Ranked by `alert` and then by `alone`, the average \
+             precision is {average_precision:.3}."
+        )
+    }
+}
 
 /// Returns the network, and then the banks in the order of their names in its payments.
 fn list_parties(args: &TrainArgs) -> anyhow::Result<Vec<(Bank, Option<String>)>> {
@@ -115,6 +157,7 @@ pub(super) async fn train(
 
     parties.truncate(1);
     let mut gains = Gains::default();
+    let mut alerts = None;
     if share > 0.0 {
         tell_plain(format_args!(
             "training again in the clear, without the newest {:.0} % of the payments, to compare it with the network alone",
@@ -125,14 +168,18 @@ pub(super) async fn train(
         else {
             bail!("the aggregator has created another kind of job");
         };
-        let lines = move || score_held_out(file, &books, (&spec, &params), share);
-        let judged = compute(move || lines().map(|lines| Gains::judge(vec![pair_scores(&lines)])));
-        gains = report_while(judged).await??;
+        let judged = compute(move || {
+            let lines = score_held_out(file, &books, (&spec, &params), share)?;
+            let gains = Gains::judge(vec![pair_scores(&lines)]);
+            anyhow::Ok((gains, AlertFigures::measure(lines)))
+        });
+        (gains, alerts) = report_while(judged).await??;
     }
     Ok(TrainingSummary {
         banks: parties,
         gains,
         matches,
+        alerts,
         is_trial: true,
         ..TrainingSummary::default()
     })

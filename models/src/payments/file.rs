@@ -1,6 +1,7 @@
 //! The rows of a network's file in a job with a kept forest, and the line that each of them gets.
 
 use quorate_crypto::merkle::{Hash, hash_parts};
+use quorate_protocols::pv4fad::QueryAnswer;
 use quorate_protocols::pv4fad::messages::{MAX_ACCOUNT_BYTES, MAX_NAME_BYTES};
 use quorate_protocols::wire::{Name, encode};
 use serde::Serialize;
@@ -173,7 +174,7 @@ impl PaymentFile {
         })
     }
 
-    /// Returns a line for each new payment. Those that are not to be scored have a note, and none has a score.
+    /// Returns a line for each new payment. Those that are not to be scored have a note, and none has an answer.
     #[must_use]
     pub fn list_lines(&self) -> Vec<PaymentScore> {
         let line = |new: &NewPayment| PaymentScore {
@@ -181,6 +182,7 @@ impl PaymentFile {
             row: new.row,
             id: new.id.clone(),
             label: new.label,
+            alert: None,
             score: None,
             alone: None,
             note: match (&new.payment, new.purpose) {
@@ -190,6 +192,7 @@ impl PaymentFile {
                 (_, Purpose::Score) => String::new(),
             },
             is_history: new.purpose == Purpose::History,
+            alert_at: None,
         };
         self.new.iter().map(line).collect()
     }
@@ -228,18 +231,61 @@ pub struct PaymentScore {
     pub id: String,
     /// Its label, if the table has one.
     pub label: Option<bool>,
-    /// The joint probability that it is anomalous.
+    /// Whether its joint score reaches the job's threshold. Rank the alerts by `alone`.
+    pub alert: Option<bool>,
+    /// The joint probability that it is anomalous, which an exact job returns instead of `alert`.
     pub score: Option<f64>,
     /// The score of the network's own model.
     pub alone: Option<f64>,
-    /// Why the payment has no score.
+    /// Why the payment has neither `alert` nor `score`.
     pub note: String,
     #[serde(skip)]
     is_history: bool,
+    #[serde(skip)]
+    alert_at: Option<f64>,
 }
 
 impl PaymentScore {
-    /// Returns `lines` as CSV, with their scores under the name `column`.
+    /// Returns the score, or 1 for an alert and 0 for none. Without either, the line has a note.
+    #[must_use]
+    pub fn answer(&self) -> Option<f64> {
+        self.score.or(self.alert.map(f64::from))
+    }
+
+    /// Stores the `entry` of the payment's table that a query has opened.
+    #[doc(hidden)]
+    pub fn set_answer(&mut self, kind: QueryAnswer, entry: f64) {
+        match kind {
+            QueryAnswer::AlertAt(threshold) => {
+                self.alert = Some(entry > 0.0);
+                self.alert_at = Some(threshold);
+            }
+            QueryAnswer::Score => self.score = Some(entry),
+        }
+    }
+
+    /// Replaces a score from one machine by what a deployment's query returns.
+    #[doc(hidden)]
+    pub fn reduce_to(&mut self, kind: QueryAnswer) {
+        if let Some(score) = self.score.take() {
+            self.set_answer(kind, kind.to_entry(score));
+        }
+    }
+
+    /// Returns the score, or else `alone` moved to the side of the threshold that `alert` names. That orders lines by
+    /// `alert` and then by `alone`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rank(&self) -> Option<f64> {
+        let Some(threshold) = self.alert_at else { return self.score };
+        let alone = self.alone?;
+        Some(match self.alert? {
+            true => threshold + (1.0 - threshold) * alone,
+            false => threshold * alone / (threshold + alone),
+        })
+    }
+
+    /// Returns `lines` as CSV, with their answers under the name `column`.
     ///
     /// # Errors
     /// None in practice, because it writes to memory.
@@ -249,10 +295,10 @@ impl PaymentScore {
         writer.write_record(["line", "message_id", column, "alone", "note"])?;
         for line in lines {
             let number = line.line.map(|number| number.to_string()).unwrap_or_default();
-            let [score, alone] = [line.score, line.alone]
+            let [answer, alone] = [line.answer(), line.alone]
                 .map(|value| value.map(|value| value.to_string()).unwrap_or_default());
             let [id, note] = [&line.id, &line.note].map(|text| spreadsheet_text(text));
-            writer.write_record([&number, id.as_ref(), &score, &alone, note.as_ref()])?;
+            writer.write_record([&number, id.as_ref(), &answer, &alone, note.as_ref()])?;
         }
         writer.into_inner().map_err(|error| error.into_error().into())
     }
@@ -262,7 +308,7 @@ impl PaymentScore {
 #[must_use]
 pub fn count_unscored(lines: &[PaymentScore]) -> Option<String> {
     let asked = lines.iter().filter(|line| !line.is_history);
-    let mut unscored = asked.clone().filter(|line| line.score.is_none());
+    let mut unscored = asked.clone().filter(|line| line.answer().is_none());
     let first = &unscored.next()?.note;
     let (count, all) = (1 + unscored.count(), asked.count());
     Some(format!(
@@ -270,9 +316,9 @@ pub fn count_unscored(lines: &[PaymentScore]) -> Option<String> {
     ))
 }
 
-/// Returns both scores of the `lines` that have a label.
+/// Returns the own score and the joint rank of the `lines` that have a label.
 #[must_use]
 pub fn pair_scores(lines: &[PaymentScore]) -> PairedScores {
-    let known = lines.iter().filter_map(|line| Some((line.label?, [line.alone?, line.score?])));
+    let known = lines.iter().filter_map(|line| Some((line.label?, [line.alone?, line.rank()?])));
     PairedScores::of_two_classes(known)
 }

@@ -24,6 +24,13 @@ impl Manifest {
         matches!(&self.workload, Workload::Payments(spec) if spec.only_scores())
     }
 
+    /// Returns whether the queries of a payments job open scores instead of alerts. A key holder opens only labels.
+    #[must_use]
+    pub fn reveals_payment_scores(&self) -> bool {
+        let Workload::Payments(spec) = &self.workload else { return false };
+        spec.alert_at.is_none() && spec.find_key_holder().is_none()
+    }
+
     /// K1: returns whether these banks may make the key of a payments job. A training needs all, and a scoring job T.
     pub(crate) fn has_enough_banks(&self, banks: &[&Name]) -> bool {
         let Workload::Payments(spec) = &self.workload else { return false };

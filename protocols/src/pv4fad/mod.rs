@@ -14,7 +14,8 @@
 //! default L = 2: clean, soft, hard; the beneficiary's also covers a name mismatch). In training, each
 //! side sends the bits `severity >= t` for t = 1..=L. Their OR encodes the greater severity, which is the class, so the
 //! trained table has L + 1 columns. At inference the network sends a table of (L + 1) x (L + 1) ciphertexts, the ordering
-//! bank takes a row, and the beneficiary bank an entry. The network may fill that table by any rule.
+//! bank takes a row, and the beneficiary bank an entry. The network fills that table with 0 and 1, the alert,
+//! or in an exact job with scores: see [`QueryAnswer`].
 //!
 //! **Two methods.** The steps below are those of the paper's forest. In the default method, *by accounts*, a row is
 //! one side of an account instead of a payment, so step 2 needs no OR, and there is one tree of four cells.
@@ -48,9 +49,10 @@
 //! Decisional Diffie-Hellman, a random oracle; parties follow the protocol or are blamed. See
 //! [`CARD`] for what each role learns, `docs/spec/payments.md` for the numbered checks W1 to W22,
 //! and [`choice`](quorate_crypto::threshold::elgamal::choice) for the proofs. Noise protects
-//! accounts in training, but cannot hide a queried account's flag.
+//! accounts in training, but not in a query, whose alert can depend on a flag.
 
 pub mod aggregator;
+mod answer;
 pub mod authority;
 pub mod bank;
 pub(crate) mod charges;
@@ -94,6 +96,7 @@ use crate::workload::Workload;
 pub use crate::workload::{
     MAX_CLASS_BITS, MAX_PAYMENTS, MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits,
 };
+pub use answer::{DEFAULT_ALERT_AT, QueryAnswer};
 pub use relay::{Envelope, MAX_LETTER_BYTES};
 
 /// Number of this protocol in manifests.
@@ -123,8 +126,8 @@ pub const CARD: SecurityProperties = SecurityProperties {
         Guarantee {
             role: "network",
             learns: "the noisy count of every class bit in every cell, once per model version. It also \
-                     learns the score of every payment that it queries. The score reveals the classes of the payment's \
-                     accounts wherever the network's table differs between them. It learns no other flag. In a strict job, \
+                     learns whether each payment that it queries is an alert, or in an exact job its score. The answer reveals \
+                     the classes of the payment's accounts wherever the network's table differs between them. It learns no other flag. In a strict job, \
                      it sees no cell. For each queried payment, it sees the noisy row counts of the payment's class, \
                      added up over the trees. Many such queries may reveal the noisy cells.",
         },
@@ -147,8 +150,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
         },
     ],
     utility: "Without noise, the cells are exact counts. A flag counts in at most three training rows, or K \
-              in the paper's forest. Every score is identical to that of the unencrypted model.",
-    leakage: "Noise cannot hide the class of a queried account. Query limits and a query log deter targeted queries. \
+              in the paper's forest. Every alert and score is identical to that of the unencrypted model.",
+    leakage: "Noise cannot hide the class of a queried account. An alert depends on it only near the threshold, but banks \
+              cannot check the network's table. Query limits and a query log deter targeted queries. \
               Without noise, a cell with one row reveals that row's bits.",
     assumptions: &[
         "With several authorities, each charges every training. The first by name is the authority of this card.",

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{WorkloadDefinition, WorkloadError, within};
+use super::{WorkloadDefinition, WorkloadError, real, within};
+use crate::pv4fad::QueryAnswer;
 use crate::pv4fad::forest::MAX_TREES;
 use crate::wire::Name;
 
@@ -20,6 +21,8 @@ of banks plus one. `round_timeout_seconds` is the time that the network waits fo
 
 With `[privacy]`, the unit must be `record`, which here means one account. The mechanism must be `gaussian`, and
 `privacy.clip` is not used.
+
+A query returns one bit, the alert. With `exact = true`, it returns the score, which shows the severities of both accounts.
 
 [Payments jobs](columns.md#payments-jobs) lists the columns of the files. `quorate data payments --out DIR` writes samples.
 
@@ -81,8 +84,8 @@ pub struct QueryLimits {
 /// max_rows = 1000000
 /// queries = { total = 100000, per_window = 5000, window_ms = 3600000, per_account = 1000 }
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(remote = "Self", deny_unknown_fields)]
 #[schema(as = PvSpec)]
 pub struct PaymentsJobSpec {
     /// Name of the payment network.
@@ -112,10 +115,14 @@ pub struct PaymentsJobSpec {
     pub versions: u32,
     /// Limits on the queries of the network.
     pub queries: QueryLimits,
-    /// Whether the leaf tables stay encrypted. A query then reveals only pooled counts of one class. Default: `false`.
-    /// Limits: `max_rows` x `trees`, plus all noise, at most 2^31.
+    /// Whether the leaf tables stay encrypted. A query then reveals pooled counts of one class, and so a score. Default: `false`.
+    /// Limits: only with `exact = true`; `max_rows` x `trees`, plus all noise, at most 2^31.
     #[serde(default)]
     pub strict: bool,
+    /// Probability from which a payment is an alert. A query returns only that bit. Default: `0.2`, or scores with
+    /// `exact = true`. Limits: 10^-6 to 1 - 10^-6; not with `exact = true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alert_at: Option<f64>,
 }
 
 const fn class_bits() -> u16 {
@@ -143,16 +150,27 @@ impl PaymentsJobSpec {
         *party == self.network || self.banks.contains(party)
     }
 
+    /// Returns what a query opens, in a job without a key holder.
+    #[must_use]
+    pub fn answer(&self) -> QueryAnswer {
+        self.alert_at.map_or(QueryAnswer::Score, QueryAnswer::AlertAt)
+    }
+
     pub(super) fn tells(&self) -> String {
+        let answers = match self.alert_at {
+            Some(threshold) => format!("whether the scores of payments reach {threshold}"),
+            None if self.find_key_holder().is_some() => "labels of payments".to_owned(),
+            None => "scores of payments".to_owned(),
+        };
         if self.only_scores() {
-            return "scores of payments, within the limits of an earlier training".to_owned();
+            return format!("{answers}, within the limits of an earlier training");
         }
         let later = if self.has_kept_forest() { ", also in later jobs" } else { "" };
         if self.is_by_accounts() {
-            return format!("counts of flagged payers and payees, and scores of payments{later}");
+            return format!("counts of flagged payers and payees, and {answers}{later}");
         }
         format!(
-            "row counts by severity in the leaves of {} trees, and scores of payments{later}",
+            "row counts by severity in the leaves of {} trees, and {answers}{later}",
             self.trees
         )
     }
@@ -175,6 +193,15 @@ impl PaymentsJobSpec {
             return Err(WorkloadError::Parties(
                 "a strict forest ends with its job's key, so it cannot be kept; remove versions",
             ));
+        }
+        if let Some(threshold) = self.alert_at {
+            real("alert_at", threshold, 1e-6, 1.0 - 1e-6)?;
+            if self.strict || self.find_key_holder().is_some() {
+                return Err(WorkloadError::Parties(
+                    "a strict job opens counts, and a key holder opens the labels of `quorate-tfhe network \
+                     --threshold`; remove alert_at",
+                ));
+            }
         }
         if self.only_scores() {
             within("depth", self.depth.into(), 0, self.banks.len() as u64)?;

@@ -201,6 +201,7 @@ fn spec(options: &PaymentsOptions, members: &[DemoParty]) -> PaymentsJobSpec {
             per_account: u32::MAX,
         },
         strict: options.strict,
+        alert_at: None,
     }
 }
 
@@ -208,6 +209,8 @@ fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
     let title = format!("demo on {} generated payments", options.rows);
     let loses_bank = options.lost_bank().is_some();
     JobSpec {
+        // Only counts without noise, and whole scores, can be compared with the plaintext reference.
+        exact: Some(true),
         quorum: K_MIN + COLLUDERS,
         k_min: K_MIN,
         colluders: COLLUDERS,

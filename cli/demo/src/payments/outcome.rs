@@ -7,7 +7,7 @@ use anyhow::{Context as _, bail, ensure};
 use quorate_client::api::Hex32;
 use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::average_precision;
-use quorate_protocols::pv4fad::CARD;
+use quorate_protocols::pv4fad::{CARD, DEFAULT_ALERT_AT, QueryAnswer};
 use quorate_protocols::workload::PaymentsJobSpec;
 use serde_json::{Value, json};
 
@@ -90,6 +90,15 @@ impl<'a> PaymentsDemoOutcome<'a> {
         AreaRow { name: regime.name.clone(), area, simulated: true }
     }
 
+    /// Returns the area of the default answers, which this exact job's scores imply.
+    fn simulate_alerts(&self) -> AreaRow {
+        let alone = PaymentsFigures::scores(&self.figures.alone, &self.rows);
+        let rank = |(score, alone): (&f64, f64)| QueryAnswer::default().to_entry(*score) + alone;
+        let ranks = Vec::from_iter(self.scores.iter().zip(alone).map(rank));
+        let name = format!("with its banks, only alerts at {DEFAULT_ALERT_AT}");
+        AreaRow { name, area: self.area(&ranks), simulated: true }
+    }
+
     fn report(&self) -> PaymentsReport {
         let labels = self.figures.labels(&self.rows);
         let drawn = |regime: &RegimeScores| {
@@ -107,6 +116,7 @@ impl<'a> PaymentsDemoOutcome<'a> {
             let row = self.simulated(regime);
             AreaRow { name: format!("with all banks, {}", row.name), ..row }
         }));
+        areas.push(self.simulate_alerts());
         areas.push(self.simulated(&figures.pooled));
         let setting = |name: &str, value: String| (name.to_owned(), value);
         PaymentsReport {
@@ -147,6 +157,7 @@ impl<'a> PaymentsDemoOutcome<'a> {
                     "noise in the real run",
                     "off, so that the counts can be compared exactly".to_owned(),
                 ),
+                setting("answer to a query", "the score, because the job is exact".to_owned()),
                 setting("maximum number of payments scored", SCORED.to_string()),
             ],
         }

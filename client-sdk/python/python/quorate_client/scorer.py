@@ -19,7 +19,7 @@ class PaymentScorer:
     def score(self, payments: Any, timeout: float = 1.0) -> PaymentScores:
         """Returns the lines that a file of these `payments` would get, after `timeout` seconds at the latest.
 
-        A payment without a joint score has a note, and usually the network's own score in `alone`. Add the payers'
+        A payment without an answer has a note, and usually the network's own score in `alone`. Add the payers'
         earlier payments of the day with 1 in a column `history_only`; they cost no query.
         """
         return PaymentScores._of_lines(json.loads(self._core.score(to_frame(payments), timeout)))

@@ -9,7 +9,7 @@ use quorate_models::internal::{
 };
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{Manifest, Outcome};
-use quorate_protocols::pv4fad::PaymentsJob;
+use quorate_protocols::pv4fad::{PaymentsJob, QueryAnswer};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::encode;
 use quorate_protocols::workload::PaymentsJobSpec;
@@ -35,7 +35,9 @@ pub struct ForestEnd {
     pub model: Option<Arc<PaymentsModel>>,
     /// One for each payment that does not train.
     pub lines: Vec<PaymentScore>,
-    /// The scores by position in `lines`.
+    /// What the job's queries have returned.
+    pub answer: QueryAnswer,
+    /// The answers by position in `lines`.
     pub(super) network: NetworkFinished,
 }
 
@@ -214,6 +216,7 @@ pub(super) async fn run(
 ) -> Result<ForestEnd, PartyError> {
     let (party, store, manifest) = (run.party, &run.party.store, &*run.manifest);
     let plan = RunPlan::begin(store, manifest, spec, &file).await?;
+    let answer = spec.answer();
     let mut lines = plan.list_lines(&file);
     let asked = file.list_asked().filter(|(place, _)| lines[*place].note.is_empty());
     let queries = group_queries(job.queries, asked)?;
@@ -265,7 +268,8 @@ pub(super) async fn run(
             Vec::from_iter(query.rows.iter().filter_map(rated))
         };
         let rows = |query: &PlannedQuery| {
-            let rows = payments(query).into_iter().map(|(payment, r)| tabulate(payment, r.by_pair));
+            let rated = payments(query).into_iter();
+            let rows = rated.map(|(payment, rating)| tabulate(payment, rating.by_pair, answer));
             Ok(QueryRows::Open(rows.collect::<Result<_, _>>()?))
         };
         let accounts = |query: &PlannedQuery| {
@@ -283,8 +287,11 @@ pub(super) async fn run(
         let Some(why) = course.explain(query) else { continue };
         planned.rows.iter().for_each(|row| why.clone_into(&mut lines[*row].note));
     }
-    let (outcome, network) = course.finish(&queries).await?;
-    network.scores.iter().for_each(|(row, score)| lines[*row].score = Some(*score));
+    let (outcome, mut network) = course.finish(&queries, answer).await?;
+    for (row, entry) in &network.scores {
+        lines[*row].set_answer(answer, *entry);
+        network.alone.extend(lines[*row].alone);
+    }
     if !queries.is_empty() || spec.only_scores() {
         let warning = count_unscored(&lines).map(|detail| PartyEvent::DataNote { detail });
         let scores = pair_scores(&lines);
@@ -294,7 +301,7 @@ pub(super) async fn run(
         };
         warning.iter().chain(&gain).for_each(|event| run.party.report(event));
     }
-    Ok(ForestEnd { outcome, model, lines, network })
+    Ok(ForestEnd { outcome, model, lines, answer, network })
 }
 
 #[cfg(test)]

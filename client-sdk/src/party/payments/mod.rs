@@ -30,7 +30,7 @@ use quorate_crypto::threshold::{ThresholdKey, ThresholdScheme};
 use quorate_models::internal::PaymentFile;
 use quorate_protocols::internal::PaymentsKind;
 use quorate_protocols::job::Manifest;
-use quorate_protocols::pv4fad::PaymentsJob;
+use quorate_protocols::pv4fad::{PaymentsJob, QueryAnswer};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::round::keying::JobKey;
@@ -83,8 +83,12 @@ pub struct PaymentsFinished {
 pub struct NetworkFinished {
     /// The opened counts, by tree, leaf, label and class bit.
     pub counts: Vec<i64>,
-    /// Scores by payment, from 0, in the order of the table.
+    /// What the job's queries have returned.
+    pub answer: QueryAnswer,
+    /// The answers by payment, from 0, in the order of the table: 1 for an alert and 0 for none, or an exact job's scores.
     pub scores: Vec<(usize, f64)>,
+    /// The network's own score of each of these payments, which ranks the alerts.
+    pub alone: Vec<f64>,
     /// Payments that were to be scored and were not, because a bank was lost or refused.
     pub unscored: Vec<usize>,
     /// What repeats counts and scores in the clear, where
@@ -204,12 +208,12 @@ pub(super) async fn run(
             let ForestEnd { outcome, lines, mut network, .. } =
                 keep_alive(&run.job, kept::run(&run.job, &spec, job, keys, file)).await?;
             network.scores.iter_mut().for_each(|(row, _)| *row += first);
-            let unscored = (first..).zip(&lines).filter(|(_, line)| line.score.is_none());
+            let unscored = (first..).zip(&lines).filter(|(_, line)| line.answer().is_none());
             network.unscored = unscored.map(|(row, _)| row).collect();
             Ok(PaymentsFinished { outcome, network: Some(network) })
         }
         (PaymentsPart::Network(task), _) => {
-            keep_alive(&run.job, once::run(&run.job, job, keys, task)).await
+            keep_alive(&run.job, once::run(&run.job, spec.answer(), job, keys, task)).await
         }
         (PaymentsPart::Bank(_), Some(outcome)) => Ok(PaymentsFinished { outcome, network: None }),
         (PaymentsPart::Bank(book), None) => {

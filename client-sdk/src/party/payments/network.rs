@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use quorate_protocols::machine::{Context, Output};
 use quorate_protocols::pv4fad::messages::RelayedMessage;
 use quorate_protocols::pv4fad::network::{NetworkJob, NetworkTools, VersionPhase};
-use quorate_protocols::pv4fad::{JobTools, PaymentsJob};
+use quorate_protocols::pv4fad::{JobTools, PaymentsJob, QueryAnswer};
 use quorate_protocols::rejection::{Code, Culprit, Rejection};
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::Name;
@@ -484,10 +484,11 @@ impl<'a> NetworkRun<'a> {
         self.machine().scores(query).is_none().then_some(failure)
     }
 
-    /// Reports the end, and returns what the run leaves.
+    /// Reports the end, and returns what the run leaves. The caller adds the network's own scores.
     pub(super) async fn finish(
         &self,
         queries: &[PlannedQuery],
+        answer: QueryAnswer,
     ) -> Result<(Outcome, NetworkFinished), PartyError> {
         let outcome = self.outcome.clone().unwrap_or(Outcome::Cancelled);
         let (mut scores, mut unscored) = (Vec::new(), Vec::new());
@@ -507,7 +508,8 @@ impl<'a> NetworkRun<'a> {
         });
         // Evidence and ciphertexts have served; the machine keeps counts and scores.
         self.role.party.store.commit(self.role.erase(Batch::new())).await?;
-        Ok((outcome, NetworkFinished { counts, scores, unscored, replay: None }))
+        let alone = Vec::new();
+        Ok((outcome, NetworkFinished { counts, answer, scores, alone, unscored, replay: None }))
     }
 }
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use quorate_models::internal::{ForestTraining, find_count_sigma, find_sides, spread_classes};
-use quorate_protocols::pv4fad::PaymentsJob;
-use quorate_protocols::pv4fad::forest::{ForestCells, LeafScores, PooledRule, Prior};
+use quorate_protocols::pv4fad::forest::{ForestCells, LeafScores, ONE, PooledRule, Prior};
 use quorate_protocols::pv4fad::network::{NetworkJob, Reaching};
+use quorate_protocols::pv4fad::{PaymentsJob, QueryAnswer};
 use quorate_protocols::rejection::{Code, Rejection};
 use rand_core::Rng as _;
 
@@ -22,11 +22,17 @@ use crate::payments::record::Payment;
 use crate::payments::reference::replay::PaymentsReplay;
 
 /// What scores are made of once the version is trained.
-enum ScoreParts {
+struct ScoreParts {
+    /// The forest's scores without banks.
+    alone: LeafScores,
+    joint: JointScores,
+}
+
+enum JointScores {
     /// The forest's scores by class.
     Open(LeafScores),
-    /// In a strict job: the forest's scores without banks, and how pooled counts move them.
-    Strict { alone: LeafScores, rule: PooledRule },
+    /// In a strict job: how pooled counts move the scores without banks.
+    Strict(PooledRule),
 }
 
 impl ScoreParts {
@@ -36,15 +42,22 @@ impl ScoreParts {
         counted: &[bool],
     ) -> Result<Self, Rejection> {
         let (job, shares, forest) = (machine.job(), machine.noise_shares(), &training.forest);
+        let no_flags = ForestCells::new(forest);
+        let prior = Prior::new(PRIOR_ROWS, None);
+        let alone = LeafScores::new(forest, &training.count(counted), &no_flags, prior);
         if job.strict {
-            let (none, prior) = (ForestCells::new(forest), Prior::new(PRIOR_ROWS, None));
-            let alone = LeafScores::new(forest, &training.count(counted), &none, prior);
             let rule = PooledRule::new(job.trees.into(), job.pooled_sigma(shares));
-            return Ok(Self::Strict { alone, rule });
+            return Ok(Self { alone, joint: JointScores::Strict(rule) });
         }
         let counts = machine.counts().unwrap_or_default();
         let leaves = training.score_leaves(counted, counts, find_count_sigma(job, shares));
-        leaves.map(Self::Open).map_err(|error| Rejection::new(Code::WrongState, error.to_string()))
+        let leaves = leaves.map_err(|error| Rejection::new(Code::WrongState, error.to_string()))?;
+        Ok(Self { alone, joint: JointScores::Open(leaves) })
+    }
+
+    fn score_alone(&self, training: &ForestTraining, row: usize) -> u64 {
+        let [clean, ..] = self.alone.of(&training.forest, training.columns.row(row));
+        clean
     }
 
     fn ask(
@@ -52,22 +65,24 @@ impl ScoreParts {
         training: &ForestTraining,
         all: &[Payment],
         query: &PlannedQuery,
+        answer: QueryAnswer,
     ) -> Result<QueryRows, Rejection> {
         let (ForestTraining { forest, columns, .. }, rows) = (training, query.rows.iter().copied());
-        Ok(match self {
-            Self::Open(leaves) => {
+        Ok(match &self.joint {
+            JointScores::Open(leaves) => {
                 let row = |row: usize| {
-                    tabulate(&all[row], spread_classes(leaves.of(forest, columns.row(row))))
+                    let by_pair = spread_classes(leaves.of(forest, columns.row(row)));
+                    tabulate(&all[row], by_pair, answer)
                 };
                 QueryRows::Open(rows.map(row).collect::<Result<_, _>>()?)
             }
-            Self::Strict { alone, rule } => {
+            JointScores::Strict(rule) => {
                 let row = |row: usize| {
                     let cells = |leaf: u32| {
                         let leaf = u16::try_from(leaf).unwrap_or(0);
                         [2 * leaf + 1, 2 * leaf]
                     };
-                    let [own, ..] = alone.of(forest, columns.row(row));
+                    let own = self.score_alone(training, row);
                     let leaves = forest.leaves(columns.row(row)).map(cells).collect();
                     Ok(Reaching { accounts: find_sides(&all[row])?.accounts, leaves, own })
                 };
@@ -80,6 +95,7 @@ impl ScoreParts {
 /// Trains and scores until the job ends.
 pub(super) async fn run(
     run: &JoinedJob<'_>,
+    answer: QueryAnswer,
     job: PaymentsJob,
     keys: Arc<PreparedJobKey>,
     task: NetworkTask,
@@ -106,11 +122,16 @@ pub(super) async fn run(
     let (rows, training, seeds, queries, all) = super::leave_if_unfit(run, planned).await?;
     let mut course = NetworkRun::open(run, job, keys, Arc::clone(&rows)).await?;
     let counted = course.train().await?;
-    if let Some(counted) = &counted {
-        let parts = ScoreParts::new(&training, course.machine(), counted)?;
-        course.score(&queries, &|query| parts.ask(&training, &all, query), None).await?;
+    let parts = counted.as_ref().map(|rows| ScoreParts::new(&training, course.machine(), rows));
+    let parts = parts.transpose()?;
+    if let Some(parts) = &parts {
+        course.score(&queries, &|query| parts.ask(&training, &all, query, answer), None).await?;
     }
-    let (outcome, mut network) = course.finish(&queries).await?;
+    let (outcome, mut network) = course.finish(&queries, answer).await?;
+    if let Some(parts) = &parts {
+        let alone = network.scores.iter().map(|(row, _)| parts.score_alone(&training, *row));
+        network.alone = alone.map(|score| score as f64 / ONE as f64).collect();
+    }
     if !network.unscored.is_empty() {
         let (count, scored) = (network.unscored.len(), network.scores.len());
         let detail = format!(

@@ -6,7 +6,7 @@ use quorate_crypto::keys::Identity;
 use quorate_models::internal::{ForestSeeds, ListedRows, find_sides};
 use quorate_protocols::pv4fad::forest::{BITS, CLASSES, ONE, PooledRule};
 use quorate_protocols::pv4fad::network::{PaymentLayout, PaymentQuery, Reaching};
-use quorate_protocols::pv4fad::{MAX_QUERY_ROWS, PaymentsJob};
+use quorate_protocols::pv4fad::{MAX_QUERY_ROWS, PaymentsJob, QueryAnswer};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::QueryLimits;
@@ -75,11 +75,12 @@ pub(super) enum QueryRows {
     Strict(Vec<Reaching>, PooledRule),
 }
 
-/// Returns a payment with its score for each pair of severities.
+/// Returns a payment with its `answer` for each pair of severities. No other function fills a table.
 pub(super) fn tabulate(
     payment: &Payment,
     by_pair: [u64; CLASSES * CLASSES],
+    answer: QueryAnswer,
 ) -> Result<PaymentQuery, Rejection> {
-    let scores = by_pair.map(|score| score as f64 / ONE as f64).to_vec();
+    let scores = by_pair.map(|score| answer.to_entry(score as f64 / ONE as f64)).to_vec();
     Ok(PaymentQuery { accounts: find_sides(payment)?.accounts, scores })
 }

@@ -14,7 +14,7 @@ pub(super) enum Answer {
     Queued,
     /// It waits for this role.
     Awaits(String),
-    /// One score for each payment.
+    /// The opened entry of each payment's table.
     Scored(Vec<f64>),
     /// Why it gets no scores.
     Failed(String),

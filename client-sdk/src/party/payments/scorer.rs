@@ -9,6 +9,7 @@ use quorate_models::internal::{
 };
 use quorate_protocols::internal::{ForestLedger, PaymentsKind};
 use quorate_protocols::job::Manifest;
+use quorate_protocols::pv4fad::QueryAnswer;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::workload::{PaymentsJobSpec, Workload};
 use tokio::sync::{oneshot, watch};
@@ -39,6 +40,7 @@ pub struct PaymentScorer {
     party: Party,
     training: Manifest,
     spec: PaymentsJobSpec,
+    answer: QueryAnswer,
     model: Arc<PaymentsModel>,
     queue: Arc<QueryQueue>,
     /// The newest payments of small calls, until they are enough to check.
@@ -51,7 +53,8 @@ pub struct PaymentScorer {
 impl Party {
     /// Opens a scorer for the model that this network has kept from the job `training`, and waits until enough banks have joined.
     ///
-    /// The scorer creates its own scoring jobs, so a closed aggregator needs a creator's `token`. The banks run
+    /// It returns whether each payment's score reaches 0.2. The scorer creates its own scoring jobs, so a closed aggregator needs
+    /// a creator's `token`. Each owner allows those with `quorate party decide --payments`, and the banks run
     /// `quorate party --auto-join --keep-running --jobs 2`.
     ///
     /// ```no_run
@@ -60,7 +63,7 @@ impl Party {
     /// # -> Result<(), PartyError> {
     /// let scorer = party.scorer(training, Some(token)).await?;
     /// let lines = scorer.score(&[payment], &[], std::time::Duration::from_secs(1)).await?;
-    /// println!("{:?} {}", lines[0].score, lines[0].note);
+    /// println!("{:?} {}", lines[0].alert, lines[0].note);
     /// scorer.close().await;
     /// # Ok(())
     /// # }
@@ -73,12 +76,31 @@ impl Party {
         training: Hash,
         token: Option<&str>,
     ) -> Result<PaymentScorer, PartyError> {
-        PaymentScorer::open(self, training, token).await
+        self.scorer_with(training, token, QueryAnswer::default()).await
+    }
+
+    /// As [`Party::scorer`], with another threshold or with scores. Scores show the severities of each payment's accounts, so the
+    /// owners must also allow `--exact`.
+    ///
+    /// # Errors
+    /// As [`Party::scorer`].
+    pub async fn scorer_with(
+        &self,
+        training: Hash,
+        token: Option<&str>,
+        answer: QueryAnswer,
+    ) -> Result<PaymentScorer, PartyError> {
+        PaymentScorer::open(self, training, token, answer).await
     }
 }
 
 impl PaymentScorer {
-    fn open<'a>(party: &'a Party, training: Hash, token: Option<&'a str>) -> Compiled<'a, Self> {
+    fn open<'a>(
+        party: &'a Party,
+        training: Hash,
+        token: Option<&'a str>,
+        answer: QueryAnswer,
+    ) -> Compiled<'a, Self> {
         Box::pin(async move {
             let unknown = || {
                 unfit(format!(
@@ -100,8 +122,15 @@ impl PaymentScorer {
                 creator = creator.showing(&token.trim().parse().map_err(unfit)?)?;
             }
             let title = format!("standing scorer of the forest {:.12}", forest.to_string());
-            let scoring = plan_scoring(&title, &manifest, spec.to_scoring(forest));
-            let scoring = JobSpec { round_timeout_seconds: BANK_WAIT_SECONDS, ..scoring };
+            let (alert_at, exact) = match answer {
+                QueryAnswer::AlertAt(threshold) => (Some(threshold), None),
+                QueryAnswer::Score => (None, Some(true)),
+            };
+            let table = PaymentsJobSpec { alert_at, ..spec.to_scoring(forest) };
+            // JSON would turn a threshold that is no number into the default.
+            Workload::Payments(table.clone()).check().map_err(unfit)?;
+            let scoring = plan_scoring(&title, &manifest, table);
+            let scoring = JobSpec { exact, round_timeout_seconds: BANK_WAIT_SECONDS, ..scoring };
 
             let queue = Arc::new(QueryQueue::default());
             let (first_job, has_begun) = oneshot::channel();
@@ -115,6 +144,7 @@ impl PaymentScorer {
                 party,
                 training: manifest,
                 spec,
+                answer,
                 model,
                 queue,
                 unchecked: Mutex::default(),
@@ -126,7 +156,7 @@ impl PaymentScorer {
 
     /// Returns a line for each of the `payments`, after `timeout` at the latest.
     ///
-    /// A line without a `score` has a `note`. Pass the payers' `earlier` payments of the day to get the scores of a file that has
+    /// A line without an answer has a `note`. Pass the payers' `earlier` payments of the day to get the answers of a file that has
     /// them all. Those cost no query.
     ///
     /// # Errors
@@ -217,11 +247,16 @@ impl PaymentScorer {
 
             let deadline = start + timeout.min(LONGEST_TIMEOUT);
             for (query, answer) in planned.iter().zip(answers) {
-                let scores = self.wait_for(answer, deadline).await;
-                for (place, row) in query.rows.iter().enumerate() {
-                    match &scores {
-                        Ok(scores) => lines[*row].score = scores.get(place).copied(),
-                        Err(why) => lines[*row].note.clone_from(why),
+                match self.wait_for(answer, deadline).await {
+                    Ok(entries) => {
+                        for (row, entry) in query.rows.iter().zip(entries) {
+                            lines[*row].set_answer(self.answer, entry);
+                        }
+                    }
+                    Err(why) => {
+                        for row in &query.rows {
+                            lines[*row].note.clone_from(&why);
+                        }
                     }
                 }
             }
@@ -239,7 +274,7 @@ impl PaymentScorer {
         let mut accounts = Vec::new();
         for row in planned.rows.iter().copied() {
             if let (Ok(payment), Some(rating)) = (&file.new[row].payment, ratings[row]) {
-                rows.push(tabulate(payment, rating.by_pair)?);
+                rows.push(tabulate(payment, rating.by_pair, self.answer)?);
                 accounts.extend(name_accounts(payment, self.model.rules));
             }
         }
@@ -247,7 +282,7 @@ impl PaymentScorer {
         Ok(QueuedQuery { banks: planned.banks.clone(), rows, accounts, answer })
     }
 
-    /// Returns the scores of a query, or the note of its payments.
+    /// Returns the opened entries of a query, or the note of its payments.
     async fn wait_for(
         &self,
         mut answer: watch::Receiver<Answer>,

@@ -42,7 +42,7 @@ pub struct PaymentsReplay {
 pub struct PaymentsReplayResult {
     /// The counts; none of a strict job, which opens none.
     pub counts: Vec<i64>,
-    /// Scores by payment.
+    /// Alerts or scores by payment.
     pub scores: Vec<(usize, f64)>,
 }
 
@@ -113,6 +113,9 @@ pub fn repeat(
         let scores = scored.collect();
         return Ok(PaymentsReplayResult { counts: Vec::new(), scores });
     }
-    let scores = scores_of(what, &columns, &replay.scored, class);
+    let mut scores = scores_of(what, &columns, &replay.scored, class);
+    for (_, score) in &mut scores {
+        *score = spec.answer().to_entry(*score);
+    }
     Ok(PaymentsReplayResult { counts: cells.counts().to_vec(), scores })
 }

@@ -24,7 +24,7 @@ use crate::wire::{Name, Signed, Verified, encode};
 pub struct PaymentQuery {
     /// Its accounts, ordering side first.
     pub accounts: [Account; 2],
-    /// Scores by class of the ordering side and of the beneficiary side: (L + 1) x (L + 1). Nothing
+    /// Alerts or scores by class of the ordering side and of the beneficiary side: (L + 1) x (L + 1). Nothing
     /// in a strict job, see [`Reaching`](super::Reaching).
     pub scores: Vec<f64>,
 }

@@ -41,6 +41,7 @@ fn make_training() -> Manifest {
         versions: 0,
         queries: QueryLimits { total: 10, per_window: 6, window_ms: 1000, per_account: 3 },
         strict: false,
+        alert_at: None,
     };
     let authority = name("authority");
     let keys = vec![AuthorityKey::of(&authority, 0, &identity(&authority))];
