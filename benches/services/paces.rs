@@ -70,6 +70,7 @@ async fn trained(
     let job = JobSpec {
         quorum,
         straggler_grace_seconds: 0.3,
+        exact: Some(true),
         ..JobSpec::of_training(name, PARTIES, spec.clone())
     };
     let http = Transport::new(Duration::from_secs(30))?;
@@ -91,9 +92,13 @@ async fn trained(
         let ms = if party < SLOW { 10 * QUICK_MS } else { QUICK_MS };
         let trainer = Paced { data: data.select(&own), name: id.clone(), ms };
         let config = PartyConfig::new(&id, aggregator, folder.join(&id))?.authority(authority);
-        running.push(tokio::spawn(
-            async move { Party::connect(config).await?.run(job, trainer).await },
-        ));
+        running.push(tokio::spawn(async move {
+            let party = Party::connect(config).await?;
+            party
+                .approve(job)
+                .map_err(|error| quorate_client::PartyError::Config(error.to_string()))?;
+            party.run(job, trainer).await
+        }));
     }
     let mut model = None;
     for party in running {

@@ -201,6 +201,8 @@ fn write_job_facts(
     }
     let names: Vec<String> = model.authorities.iter().map(ToString::to_string).collect();
     writeln!(out, "- Key authorities: {}", list(&names))?;
+    let protection = model.protection();
+    writeln!(out, "- Protection: {protection}; {}", protection.describe_risk())?;
     match (&model.noise, describe_sealed_noise(&model.workload)) {
         (None, Some(noise)) => writeln!(out, "- Differential privacy: none\n- Noise: {noise}")?,
         (None, None) => writeln!(out, "- Differential privacy: none, the sums are exact")?,

@@ -16,9 +16,6 @@ const ROLES: [&str; 3] = ["authority", "aggregator", "party"];
 /// The command that looks at a role by its settings, of which it needs a few.
 const DOCTOR: &str = "doctor";
 
-/// The protection that new settings files turn on. On the command line it stays off, so that existing scripts keep working.
-const SAFE_SETTING: &str = "sealed-until-decided";
-
 /// Puts the settings of `--config` into the command line.
 ///
 /// # Errors
@@ -63,7 +60,7 @@ pub(super) struct InitArgs {
     flags: Vec<OsString>,
 }
 
-/// Prints settings for `--config`: the given flags and the safe setting, and all others as comments.
+/// Prints settings for `--config`: the given flags, and all others as comments.
 pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
     let mut command = of_role(&args.role).no_binary_name(true).subcommand_negates_reqs(false);
     let names: Vec<_> = command.get_arguments().map(|arg| arg.get_id().clone()).collect();
@@ -83,7 +80,7 @@ pub(super) fn init(args: &InitArgs) -> anyhow::Result<()> {
         let name = arg.get_long().unwrap_or_default();
         let (mark, value) = match given(&matches, arg) {
             Some(value) => ("", value),
-            None => (if name == SAFE_SETTING { "" } else { "# " }, example(arg)),
+            None => ("# ", example(arg)),
         };
         let _ = write!(text, "\n# {}\n{mark}{name} = {value}\n", help.replace('\n', "\n# "));
     }

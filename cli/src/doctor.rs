@@ -34,7 +34,6 @@ use quorate_service::say;
 use quorate_service::tls_dates::{choose_remedy, judge_certificates};
 use serde_json::json;
 
-use super::party::consent;
 use super::party::month::name_last_month;
 
 /// How far a clock may be off without a word.
@@ -271,15 +270,6 @@ async fn of_party(dir: &Path, store_args: &StoreArgs) -> anyhow::Result<Vec<Find
             "STORE_NOT_SEALED",
             "anybody who copies the store can read its keys",
             "run the party with --store-key FILE or --key-command; `openssl rand -hex 32` generates a key",
-        ));
-    }
-    if consent::takes_any(dir) && Decision::peek(dir).await?.is_none() {
-        findings.push(Finding::advice(
-            "TAKES_ANY_JOB",
-            "with --auto-join the party contributes its rows to every job that matches its columns, including \
-             exact jobs that you have not reviewed",
-            "run `quorate party decide`, or set limits (--allow-job, --allow-column, --allow-from, --allow-noised, \
-             --allow-monthly), outside which a job waits for `quorate party approve`",
         ));
     }
     for known in &services {

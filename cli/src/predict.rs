@@ -13,6 +13,7 @@ use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::reasons::Reasons;
 use quorate_client::learn::threshold::AlertChoice;
+use quorate_client::party::QueryAnswer;
 use quorate_client::schema_file::{SchemaDocument, read_text};
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{ReadOptions, spreadsheet_text};
@@ -37,7 +38,7 @@ pub(super) struct PredictArgs {
     rows: PathBuf,
     /// Tables of the other parties, for a model of `quorate train --identifier` or `--payments`. Every row of the label
     /// holder or the network then gets a line, with a score or a note. Of the flags for alerts and reasons,
-    /// only --alerts applies.
+    /// only --alerts and --alert-at apply.
     #[arg(value_name = "MORE")]
     #[arg(conflicts_with_all = ["id", "precision", "amount", "reasons", "contributions", "features", "add"])]
     partners: Vec<PathBuf>,
@@ -57,6 +58,10 @@ pub(super) struct PredictArgs {
     /// scores, in descending order, each with its reasons.
     #[arg(long, value_name = "N|SHARE%", value_parser = most)]
     alerts: Option<AlertChoice>,
+    /// Threshold of a deployment's scoring job, such as 0.2, for a payments model. The command then writes that job's
+    /// column `alert` instead of `score`, and --alerts ranks the alerts by `alone`.
+    #[arg(long, value_name = "PROBABILITY", requires = "partners", value_parser = predict_payments::parse_threshold)]
+    alert_at: Option<f64>,
     /// Target precision, as a fraction. The command writes only rows at or above the score that reached this precision
     /// on the parties' validation rows.
     #[arg(long, value_name = "SHARE")]
@@ -113,9 +118,11 @@ pub(super) fn run(args: &PredictArgs) -> anyhow::Result<()> {
             &options,
             schema.as_deref(),
             (args.alerts, &args.limits),
+            args.alert_at.map_or(QueryAnswer::Score, QueryAnswer::AlertAt),
             || open_output(args),
         );
     }
+    ensure!(args.alert_at.is_none(), "--alert-at requires a payments model; remove the flag");
     if let Some(model) = JoinedModel::read(&args.model)? {
         ensure!(args.schema.is_none(), "this model holds its schemas; remove --schema");
         let options = args.table.options();

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
 use quorate_client::internal::{
-    JoinedSchemas, OmittedColumn, Remark, RemarkKind, infer_schema_file, join_schema_files,
+    JoinedSchemas, OmittedColumn, Remark, RemarkKind, join_schema_files,
 };
-use quorate_client::learn::data::{Dataset, Hints, Table};
+use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::train::features::draft_scaling;
-use quorate_client::schema_file::{Conflict, PartySchema, SchemaDocument};
-use quorate_client::table::ReadOptions;
+use quorate_client::schema_file::{Conflict, PartySchema, SchemaDocument, SchemaRequest};
 use quorate_client::table::args::TableArgs;
+use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::text::quote;
 use quorate_service::say;
 use quorate_service::warning;
@@ -28,9 +28,8 @@ pub(super) struct SchemaArgs {
 
 #[derive(Debug, Subcommand)]
 enum SchemaAction {
-    /// Print a schema of a table that you can share. Ranges are rounded to powers of two. The
-    /// schema omits text values that occur in fewer than 20 rows, and columns and values that
-    /// identify people or accounts.
+    /// Print a schema of a table that you can share. It has noise, and costs epsilon 1. It omits
+    /// rare values, and columns and values that identify people or accounts.
     Infer {
         /// Table in CSV, xlsx or Parquet format.
         file: PathBuf,
@@ -42,6 +41,10 @@ enum SchemaAction {
         identifiers: Vec<String>,
         #[command(flatten)]
         columns: Box<ColumnFlags>,
+        /// Schema without noise, for small tables and for sealed or exact jobs. One row can then
+        /// decide a range or a kind, and one customer can add a level.
+        #[arg(long)]
+        exact: bool,
         /// Output as a JSON object with the keys `schema` and `notes`.
         #[arg(long)]
         json: bool,
@@ -98,7 +101,7 @@ pub(super) struct ColumnFlags {
     /// Columns that hold category codes rather than amounts.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     categorical: Vec<String>,
-    /// Columns that hold amounts or counts rather than codes, such as a target of whole numbers.
+    /// Columns that hold amounts or counts rather than codes, such as the target of a regression.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     numeric: Vec<String>,
     /// Columns to omit.
@@ -134,6 +137,10 @@ pub(super) struct InferredSchema {
     pub(super) omissions: Vec<Remark>,
     /// What was decided about the target.
     pub(super) notes: Vec<Remark>,
+    /// What the schema shows of the table.
+    disclosure: String,
+    /// Whether the table's party stops without this schema.
+    pub(super) has_repeating_identifier: bool,
 }
 
 /// Reads a table and infers its schema.
@@ -143,29 +150,33 @@ pub(super) fn infer(
     target: Option<&str>,
     identifiers: &[String],
     flags: &ColumnFlags,
+    exact: bool,
 ) -> anyhow::Result<InferredSchema> {
-    let ColumnFlags { positive, weight, customer, categorical, numeric, ignore, keep, .. } = flags;
-    let ignored = ignore.iter().chain(weight).chain(customer).cloned().collect();
-    let hints = Hints { categorical: categorical.clone(), ignored };
-    let options = PartySchema::prepare_reading(options, target, identifiers, &hints);
-    let options = options.keeping(customer.as_slice());
-    let mut table = Table::read_with(file, &options)?;
-    table.check_encoding()?;
-    table.declare_numeric(numeric, categorical)?;
-    let (mut schema, report) = infer_schema_file(&table, target, identifiers, &hints, keep)?;
-    if let Some(positive) = positive {
-        schema.file = schema.file.finding(positive)?;
-    }
-    weight.iter().try_for_each(|name| schema.declare_weight(&table, name))?;
-    customer.iter().try_for_each(|name| schema.declare_customer(&table, name))?;
-    schema.placeholders.clone_from(&flags.placeholders);
-    schema.large_customers = flags.large_customers;
-    schema.check_customers(&table)?;
+    let flags = flags.clone();
+    let request = SchemaRequest {
+        target: target.map(str::to_owned),
+        identifiers: identifiers.to_vec(),
+        positive: flags.positive,
+        weight: flags.weight,
+        customer: flags.customer,
+        placeholders: flags.placeholders,
+        large_customers: flags.large_customers,
+        categorical: flags.categorical,
+        numeric: flags.numeric,
+        ignore: flags.ignore,
+        keep: flags.keep,
+        exact,
+    };
+    let inferred = request.infer(&TableOrigin::from(file), options)?;
+    let disclosure = inferred.describe_disclosure();
+    let schema = inferred.document;
     Ok(InferredSchema {
-        warnings: table.notes().iter().map(Remark::warning).chain(report.remarks).collect(),
-        omissions: report.omitted.iter().map(OmittedColumn::to_remark).collect(),
+        warnings: inferred.report.remarks,
+        omissions: inferred.report.omitted.iter().map(OmittedColumn::to_remark).collect(),
         notes: target.and_then(|target| describe_target(&schema, target)).into_iter().collect(),
         schema,
+        disclosure,
+        has_repeating_identifier: inferred.has_repeating_identifier,
     })
 }
 
@@ -191,24 +202,24 @@ fn describe_target(schema: &SchemaDocument, target: &str) -> Option<Remark> {
 /// When a file can't be used, or files contradict each other.
 pub(super) fn run(args: SchemaArgs) -> anyhow::Result<()> {
     match args.action {
-        SchemaAction::Infer { file, target, identifiers, columns, json, table } => {
+        SchemaAction::Infer { file, target, identifiers, columns, exact, json, table } => {
             ensure!(
                 target.is_some() || !identifiers.is_empty(),
                 "specify the column to predict (--target), or for a vertical job the column that \
                  identifies a row (--identifier)"
             );
-            let InferredSchema { schema, warnings, omissions, notes } =
-                infer(&file, table.options(), target.as_deref(), &identifiers, &columns)?;
+            let InferredSchema { schema, warnings, omissions, notes, disclosure, .. } =
+                infer(&file, table.options(), target.as_deref(), &identifiers, &columns, exact)?;
             warnings.into_iter().for_each(print_remark);
+            print_remark(Remark::note(&disclosure));
             if json {
                 let omissions: Vec<&String> = omissions.iter().map(|remark| &remark.text).collect();
                 say!("{}", json!({ "schema": schema.to_json(), "notes": omissions }));
                 return Ok(());
             }
             omissions.into_iter().chain(notes).for_each(print_remark);
-            let about = "Ranges and frequent values of the columns, without any single row. \
-                         `quorate schema check` merges the files of several parties.";
-            say!("{}", schema.text(&[about.to_owned()]).trim_end());
+            let usage = "`quorate schema check` merges the files of several parties.";
+            say!("{}", schema.text(&[disclosure, usage.to_owned()]).trim_end());
             Ok(())
         }
         SchemaAction::Check { files, json } => check(&files, json),

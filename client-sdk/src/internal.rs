@@ -37,7 +37,10 @@ pub use quorate_models::internal::{
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 
-pub use crate::decision::{DEFAULT_TRAININGS, Decision, Level, MonthlyBudgets, name_month};
+pub use crate::decision::{
+    Decision, MonthlyBudgets, answer_job, describe_policy, divide_epsilon, find_default_budget,
+    is_approved, locate_consents, name_month, peek_default_budget, upgrade_policy,
+};
 pub use crate::forest_notice::announce_retirement;
 pub use crate::party::admission::{check_month, check_month_table};
 pub use crate::party::connecting::PartySettings;
@@ -52,9 +55,7 @@ pub use crate::party::owner_rules::{OwnerRules, find_rules, pin_job_schema};
 pub use crate::party::payments::kept::ForestEnd;
 pub use crate::party::payments::labels::{Arrival, LabelJob};
 pub use crate::party::payments::limits::name_accounts;
-pub use crate::party::vertical::parts::{
-    LINEAR_SCORES_REVEAL, read_stored_ending, read_stored_part,
-};
+pub use crate::party::vertical::parts::{read_stored_ending, read_stored_part};
 pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
 pub use crate::retiring::{list_job_ids, list_kept_models, retire_authority};
 pub use crate::table_memory::count_trainings;

@@ -53,7 +53,8 @@ pub mod payments {
 }
 
 pub use api::JobSpec;
+pub use decision::PolicyChange;
 pub use party::{Party, PartyConfig, PartyError, PartyEvent};
-pub use quorate_protocols::job::Manifest;
+pub use quorate_protocols::job::{Manifest, Protection};
 pub use quorate_protocols::model::ModelState;
 pub use trainer::{CsvTrainer, LocalTraining};

@@ -45,7 +45,7 @@ pub(crate) use history::{DataSetHistory, HISTORY};
 use history::{Sketches, TableUse, Verdict};
 #[doc(hidden)]
 pub use trainings::count_trainings;
-pub(crate) use trainings::{find_excess_trainings, find_lost_trainings};
+pub(crate) use trainings::find_excess_trainings;
 use warnings::warn_of_overlap;
 
 /// Kind of the records with what a running job was given, by its id. A job without one runs by the rules of an earlier version.
@@ -123,10 +123,8 @@ pub struct TableMemory {
     pub(crate) seen_alone: bool,
     /// How the owner wants the table read.
     pub(crate) reading: OwnReading,
-    /// The budgets that the owner's decision gives the rows.
+    /// The budgets of the rows, unless the store allows any job.
     pub(crate) budgets: Option<DecidedBudgets>,
-    /// The owner's limit on sealed trainings.
-    pub(crate) most_trainings: Option<u32>,
     /// Whether the job has counted rows before.
     pub(crate) is_resumed: bool,
     /// Absent if the authorities compare no versions in this job, or the job has its version.
@@ -305,11 +303,7 @@ impl TableMemory {
                         .await?,
                     );
                 }
-                let jobs = history.list_trainings(&earlier, &sketches, &used);
-                notes.extend(match self.check_trainings(&jobs, trainings).await? {
-                    None => self.warn_of_months(&months, trainings).await?,
-                    warning => warning,
-                });
+                self.check_trainings(trainings).await?;
             }
             Ok(ExaminedTable { sketches, used, mark, trainings, months, last_months, notes })
         })
@@ -327,7 +321,7 @@ impl TableMemory {
             return Ok(OtherMonths::default());
         }
         let others = find_other_months(&self.reading, table, &self.data_set);
-        // The gate has charged the months of a decision.
+        // This matters only to a job that pays by its data set, and not from the budgets of a policy.
         if self.reading.months.is_none()
             && job.privacy.noise().is_some()
             && !others.names.is_empty()
@@ -395,8 +389,7 @@ impl TableMemory {
                     return Err(ChangedRows::Overtaken.into());
                 }
                 let (verdict, earlier) = self.judge(&history, &sketches, &used).await?;
-                let jobs = history.list_trainings(&earlier, &sketches, &used);
-                self.check_trainings(&jobs, trainings).await?;
+                self.check_trainings(trainings).await?;
                 let (known, writes) = history.add(verdict, guard.next, (earlier, sketches), used);
                 let is_new = known.version > 0 && !known.is_shown();
                 let given = GivenTable { id: self.id, version: Some(known.version), is_new };

@@ -26,6 +26,10 @@ use crate::table::{self, OwnColumns, ReadOptions, Reading, Table, TableOrigin};
 use crate::table_memory::{ExaminedTable, TableMemory};
 use crate::values::{EncodedVector, Unfit};
 
+/// Why a party sends no table to a job of vectors.
+pub(crate) const TABLE_AS_VECTORS: &str = "the file is a table, and the job would send its single rows, one in each round. \
+    If its lines are the vectors that you mean to add up, name their columns with --columns";
+
 /// Computes a party's exact contributions, to which the driver adds the noise of the job; runs on a
 /// thread of its own and may take its time.
 ///
@@ -335,7 +339,9 @@ impl CsvTrainer {
             job.workload.vector_len().context("this job requires a table of rows, not vectors")?;
         let file =
             self.origin.file().context("vectors must come from a file or from `Party::rounds`")?;
-        Ok(table::VectorFile::open(file, &self.options, dim)?)
+        let open = || table::VectorFile::open(file, &self.options, dim);
+        anyhow::ensure!(!self.options.vector.is_empty() || !open()?.has_names()?, TABLE_AS_VECTORS);
+        Ok(open()?)
     }
 
     /// The vector of a round.

@@ -44,6 +44,9 @@ pub use crate::rows::units::is_mostly_lost;
 pub use crate::schema_file::agreement::{JoinedSchemas, join_schema_files};
 pub use crate::schema_file::describe::infer_schema_file;
 pub use crate::schema_file::document::find_aimed_schema;
+pub use crate::schema_file::inference::identifiers::repeats::{
+    RepeatingIdentifier, find_repeating_identifier,
+};
 pub use crate::schema_file::keys::LabelCheck;
 pub use crate::score::input_check::InputCheck;
 pub use crate::score::scored_table::{ScoredTable, ScoringInput, count_alerts};

@@ -22,6 +22,8 @@ pub enum RemarkKind {
     LeftOut(OmissionCause),
     /// A category lists no level, because all its values are rare.
     NoLevels,
+    /// A number has no range, because all its sizes are rare.
+    NoRange,
     /// Some values of a category are too rare to be disclosed.
     RareLevels,
     /// Some values of a category are too long, or have control characters.

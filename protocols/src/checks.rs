@@ -54,7 +54,6 @@
 //! | `OpenChecked` | R18 |
 //! | `Certificates` | R19 |
 //! | `OutputSalt` | R20 |
-//! | `RequireChecked` | R21 |
 //! | `SumNoise` | R22 |
 //! | `AllReleases` | H4 |
 //! | `AllCharges` | W22 |
@@ -229,8 +228,6 @@ pub enum LaterCheck {
     Certificates = 53,
     /// What the dealer signs lets nobody test a guess of the outputs.
     OutputSalt = 54,
-    /// A party that requires verification rejects unchecked trees.
-    RequireChecked = 55,
     /// A standby keeps only positions from acknowledged commits.
     AcknowledgedCommit = 56,
     /// The servers add noise to every sum that a search compares.
@@ -243,7 +240,7 @@ pub enum LaterCheck {
 
 impl LaterCheck {
     /// All later checks.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 17] = [
         Self::ValueNoise,
         Self::InputTags,
         Self::TagKeyId,
@@ -257,7 +254,6 @@ impl LaterCheck {
         Self::OpenChecked,
         Self::Certificates,
         Self::OutputSalt,
-        Self::RequireChecked,
         Self::SumNoise,
         Self::AcknowledgedCommit,
         Self::AllReleases,

@@ -15,11 +15,11 @@ pub use crate::pv4fad::charges::{ChargeRequest, VersionCharged};
 pub use crate::pv4fad::counting::{PAYEE_ROWS, RowLimit};
 pub use crate::pv4fad::forest::lifts::lift_score;
 pub use crate::pv4fad::ledger::{ForestLedger, ForestRetired};
-#[cfg(feature = "testkit")]
-pub use crate::test_switches::allow_weak_parameters;
 #[cfg(feature = "seeded-noise")]
 pub use crate::test_switches::seed_noise_from;
-pub use crate::test_switches::{are_weak_parameters_allowed, find_test_seed};
+#[cfg(feature = "testkit")]
+pub use crate::test_switches::{allow_any_job, allow_weak_parameters};
+pub use crate::test_switches::{are_weak_parameters_allowed, find_test_seed, is_any_job_allowed};
 pub use crate::tlog::internal::{
     LogAudit, LogEvidence, PlacedExport, cosign_for_job, find_cosigned_job, format_confirmation,
     format_during, format_reused, format_totals, select_log_keys,
@@ -33,8 +33,8 @@ pub use crate::workload::boost::rules::{
     RETIRED_EDITIONS, RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules,
 };
 pub use crate::workload::written_column::{
-    Clock, ColumnTraits, DescribedColumn, Sign, are_ends, centre_range, find_ends, power_above,
-    round_range,
+    Clock, ColumnTraits, DescribedColumn, OPEN_SCALE, Sign, are_ends, centre_range, find_ends,
+    power_above, round_range,
 };
 
 /// Kind of the records of the results that a party has accepted, by job and round.

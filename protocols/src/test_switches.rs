@@ -1,4 +1,4 @@
-//! The switches by which a test program repeats noise and allows weak parameters.
+//! The switches by which a test program repeats noise, allows weak parameters, and skips the owners' consent.
 //!
 //! # Security
 //! Each switch breaks a guarantee. It needs a feature that no installed program has (`cargo xtask lab`), and a call of its
@@ -16,6 +16,9 @@ static NOISE_SEED: OnceLock<fn() -> Option<String>> = OnceLock::new();
 
 #[cfg(feature = "testkit")]
 static WEAK_PARAMETERS: AtomicBool = AtomicBool::new(false);
+
+#[cfg(feature = "testkit")]
+static ANY_JOB: AtomicBool = AtomicBool::new(false);
 
 /// Derives all later noise of this process from the seed that `read` returns at each draw. Such noise hides nothing.
 #[cfg(feature = "seeded-noise")]
@@ -58,4 +61,24 @@ pub fn are_weak_parameters_allowed() -> bool {
         return true;
     }
     cfg!(test)
+}
+
+/// Gives the stores of this process that have no policy that of a temporary store, for tests of other subjects.
+#[cfg(feature = "testkit")]
+pub fn allow_any_job() {
+    ANY_JOB.store(true, Ordering::SeqCst);
+}
+
+/// Returns whether a test has allowed any job.
+#[cfg(feature = "testkit")]
+#[must_use]
+pub fn is_any_job_allowed() -> bool {
+    ANY_JOB.load(Ordering::SeqCst)
+}
+
+/// Returns false, because this build lacks the feature `testkit`.
+#[cfg(not(feature = "testkit"))]
+#[must_use]
+pub const fn is_any_job_allowed() -> bool {
+    false
 }

@@ -5,29 +5,29 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use quorate_client::PolicyChange;
 use quorate_client::api::JobSpec;
 use quorate_client::party::{Party, PartyError};
-use quorate_client::schema_file::SchemaDocument;
 use quorate_client::transport::Transport;
 use quorate_protocols::job::Manifest;
 
-use crate::harness::{Deployment, PATIENCE, name};
+use crate::harness::{Deployment, PATIENCE};
 
 /// A party that the vertical and payments jobs name.
 const PARTY: &str = "bureau";
 const RULES: [&str; 12] = [
-    "none",
-    "min-k",
-    "min-colluders",
-    "seen-alone",
-    "require-verified",
-    "max-sealed-trainings",
-    "require-sealed",
-    "require-sealed schema",
-    "require-privacy",
-    "max-epsilon",
-    "require-sealed require-privacy",
-    "require-sealed require-verified require-privacy max-sealed-trainings max-epsilon schema",
+    "default",
+    "private",
+    "shared-noise",
+    "sealed schema",
+    "exact schema",
+    "vectors",
+    "vertical",
+    "payments",
+    "any-job",
+    "any-job min-k",
+    "any-job min-colluders",
+    "any-job seen-alone",
 ];
 
 fn locate(name: &str) -> PathBuf {
@@ -47,7 +47,10 @@ fn list_jobs() -> Vec<(String, String)> {
     let mut files = Vec::from_iter(names.map(|name| (read(&format!("files/{name}")), name)));
     let (trees, histogram) = (read("files/boost.toml"), read("files/histogram-exact.toml"));
     let private = "privacy = { data_set = 'd', epsilon = 4.0 }\n[boost]\nedition = 7";
-    files.push((trees.replace("[boost]", private), "edition 7".to_owned()));
+    files.push((
+        trees.replace("sealed = true", "").replace("[boost]", private),
+        "edition 7".to_owned(),
+    ));
     let weak = read("files/histogram.toml").replace("epsilon = 1.0", "epsilon = 20.0");
     let pair = histogram.lines().filter(|line| !line.starts_with(['m', 'q']));
     let pair = format!("max_parties = 2\nquorum = 2\n{}", Vec::from_iter(pair).join("\n"));
@@ -64,22 +67,23 @@ fn list_jobs() -> Vec<(String, String)> {
 async fn connect(world: &Deployment, number: usize) -> Result<Party> {
     let has = |rule: &str| RULES[number].split(' ').any(|own| own == rule);
     let mut config = world.config(PARTY)?;
-    // The store remembers the limit of a data set.
-    config.data_set = Some(name(&format!("set-{number}")));
     config.minima.k_min += u32::from(has("min-k"));
     config.minima.colluders += u32::from(has("min-colluders"));
-    config.minima.require_noise = has("require-privacy");
-    config.max_epsilon = has("max-epsilon").then_some(4.0);
-    let party = world.connect(config).await?;
+    let party = world.connect_as_stored(config).await?;
     party.set_seen_alone(has("seen-alone"));
-    party.require_verified(has("require-verified"));
-    party.limit_sealed_trainings(has("max-sealed-trainings").then_some(10));
-    party.require_sealed(has("require-sealed"));
-    if has("schema") {
-        let keys = read("files/boost.toml");
-        let schema = keys.split_once("[boost.schema]").map_or("", |(_, schema)| schema);
-        party.pin_own_schema(toml::from_str::<SchemaDocument>(schema)?);
-    }
+    party.decide(&PolicyChange { withdraw: true, ..PolicyChange::default() }).await?;
+    let keys = read("files/boost.toml");
+    let schema = tempfile::NamedTempFile::new()?;
+    std::fs::write(&schema, keys.split_once("[boost.schema]").map_or("", |(_, schema)| schema))?;
+    let consents =
+        RULES[number].split(' ').filter_map(|word| serde_json::from_value(word.into()).ok());
+    let change = PolicyChange {
+        consents: consents.collect(),
+        schema: has("schema").then(|| schema.path().to_owned()),
+        insecure_any_job: has("any-job"),
+        ..PolicyChange::default()
+    };
+    party.decide(&change).await?;
     Ok(party)
 }
 
@@ -92,6 +96,7 @@ async fn ask(world: &Deployment, jobs: &[(String, Manifest)], state: &str) -> Re
             line.push('\t');
             line.push_str(match party.may_join(manifest).await {
                 Ok(()) => "joins",
+                Err(PartyError::NoConsent { .. }) => "NO_CONSENT",
                 Err(PartyError::SeenAlone { .. }) => "SEEN_ALONE",
                 Err(PartyError::Refused(why)) => why.code.as_str().trim_start_matches("MANIFEST_"),
                 Err(error) => return Err(error.into()),

@@ -91,19 +91,6 @@ async fn a_budget_is_not_escaped_by_exact_sums_or_another_name() -> Result<()> {
     }
     let job = world.create(&noised()).await?;
     world.party("p0").await?.join(job).await?;
-
-    // A party's own limit, at an authority that has none.
-    let world = Deployment::one(None).await?;
-    let plain = world.create(&spec(3, 3, 4, 2)).await?;
-    world.party("p0").await?.join(plain).await?;
-    let config = PartyConfig { max_epsilon: Some(limit()), ..world.config("p1")? };
-    let careful = world.connect(config).await?;
-    match careful.join(plain).await {
-        Err(PartyError::Refused(rejection)) => assert_eq!(rejection.code, Code::BelowMinima),
-        other => bail!("{other:?}"),
-    }
-    let one_round = JobSpec { privacy: noised().privacy, ..spec(3, 3, 4, 1) };
-    careful.join(world.create(&one_round).await?).await?;
     Ok(())
 }
 

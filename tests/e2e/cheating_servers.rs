@@ -205,11 +205,3 @@ async fn a_failed_check_ends_the_job_and_is_logged_at_all_servers() -> Result<()
     }
     Ok(())
 }
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_party_that_requires_verification_takes_sealed_trees() -> Result<()> {
-    let world = World::start().await?;
-    world.banks.iter().for_each(|(party, _)| party.require_verified(true));
-    assert!(world.train(None).await?.models.iter().all(Option::is_some));
-    Ok(())
-}

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
+use crate::protection::{allow_any_job, name_protection};
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, JobStatus, SumTable};
 use quorate_client::party::DEFAULT_DATA_SET;
@@ -268,7 +269,7 @@ impl Deployment {
 
     /// Creates a job. On the real clock, only a test that hangs meets its deadlines.
     pub(crate) async fn create(&self, spec: &JobSpec) -> Result<Hash> {
-        let mut spec = spec.clone();
+        let mut spec = name_protection(spec, self.authorities.len());
         if !world::is_running() {
             spec.straggler_grace_seconds = PATIENCE.as_secs_f64();
             spec.round_timeout_seconds =
@@ -290,8 +291,13 @@ impl Deployment {
         self.connect(self.config(party)?).await
     }
 
-    /// Connects; waits for what an aborted run may still hold.
+    /// Connects a party that allows any job.
     pub(crate) async fn connect(&self, config: PartyConfig) -> Result<Party> {
+        Ok(allow_any_job(self.connect_as_stored(config).await?).await?)
+    }
+
+    /// Connects a party under its store's policy; waits for what an aborted run may still hold.
+    pub(crate) async fn connect_as_stored(&self, config: PartyConfig) -> Result<Party> {
         loop {
             match Party::connect(config.clone()).await {
                 Err(PartyError::Store(StoreError::Locked(_))) => {

@@ -24,8 +24,11 @@ mod judged;
 #[path = "../replay/libc.rs"]
 mod libc;
 mod named;
+mod payment_alerts;
 mod payment_scorer;
 mod payments;
+#[path = "../protection.rs"]
+mod protection;
 mod redaction;
 mod restart;
 mod robust;

@@ -65,12 +65,15 @@ impl PaymentsData {
                 per_account: 1000,
             },
             strict: false,
+            alert_at: None,
         }
     }
 
+    /// Returns an exact job, whose counts and scores can be compared with those in the clear.
     pub(crate) fn job(&self, spec: PaymentsJobSpec) -> JobSpec {
         let parties = u32::try_from(self.accounts.len()).unwrap() + 1;
-        JobSpec { quorum: 3, ..JobSpec::of_workload("payments", parties, Workload::Payments(spec)) }
+        let job = JobSpec::of_workload("payments", parties, Workload::Payments(spec));
+        JobSpec { quorum: 3, exact: Some(true), ..job }
     }
 
     /// What training and scoring in the clear give, for what the network says it drew.
@@ -356,12 +359,13 @@ impl PaymentsData {
         world: &Deployment,
         job: Hash,
         banks: usize,
+        scored: usize,
     ) -> Result<(PaymentsTask, Vec<PaymentsTask>)> {
         let mut running = Vec::new();
         for bank in self.accounts.keys().take(banks) {
             running.push(start(world, None, job, bank, bank_part(self, bank)).await?);
         }
-        Ok((start(world, None, job, &name("network"), network_part(self, 0)).await?, running))
+        Ok((start(world, None, job, &name("network"), network_part(self, scored)).await?, running))
     }
 
     /// Runs a job with the first `banks` banks until all have ended.
@@ -371,7 +375,18 @@ impl PaymentsData {
         job: Hash,
         banks: usize,
     ) -> Result<NetworkFinished> {
-        let (network, banks) = self.start_all(world, job, banks).await?;
+        self.run_scoring(world, job, banks, 0).await
+    }
+
+    /// As [`PaymentsData::run`], with so many payments that a training also scores.
+    pub(crate) async fn run_scoring(
+        &self,
+        world: &Deployment,
+        job: Hash,
+        banks: usize,
+        scored: usize,
+    ) -> Result<NetworkFinished> {
+        let (network, banks) = self.start_all(world, job, banks, scored).await?;
         let finished = ended(network).await?;
         for bank in banks {
             ensure!(ended(bank).await?.outcome == Outcome::Done, "a bank ended otherwise");
@@ -394,7 +409,7 @@ fn a_scoring_job_goes_on_without_an_absent_bank_and_ends_without_its_network() -
         assert_eq!((all.scores.len(), all.unscored.len()), (60, 0));
 
         let job = world.create(&scoring).await?;
-        let (network, banks) = data.start_all(&world, job, 2).await?;
+        let (network, banks) = data.start_all(&world, job, 2, 0).await?;
         until(async || world.count("letters.carried").await.is_ok_and(|count| count == 3)).await?;
         let late =
             start(&world, None, job, &name("bank03"), bank_part(&data, &name("bank03"))).await?;
@@ -416,13 +431,14 @@ fn a_scoring_job_goes_on_without_an_absent_bank_and_ends_without_its_network() -
             (here, away.iter().map(|own| own.0).collect())
         );
 
-        let (network, mut banks) = data.start_all(&world, world.create(&scoring).await?, 1).await?;
+        let (network, mut banks) =
+            data.start_all(&world, world.create(&scoring).await?, 1, 0).await?;
         for party in [network, banks.remove(0)] {
             let why = ended(party).await.err().context("one bank made a key")?.to_string();
             ensure!(why.contains("2 of the 3 parties needed"), "{why}");
         }
 
-        let (network, banks) = data.start_all(&world, world.create(&scoring).await?, 3).await?;
+        let (network, banks) = data.start_all(&world, world.create(&scoring).await?, 3, 0).await?;
         until(async || world.count("letters.carried").await.is_ok_and(|count| count == 4)).await?;
         network.abort();
         for bank in banks {
@@ -466,6 +482,7 @@ async fn a_spent_budget_opens_nothing() -> Result<()> {
     let data = PaymentsData::new(3, 100)?;
     let world = Deployment::one(Some(0.5)).await?;
     let mut job = data.job(data.spec());
+    job.exact = None;
     job.privacy = Some(PrivacyTable {
         unit: Unit::Record,
         mechanism: Mechanism::Gaussian,

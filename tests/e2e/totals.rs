@@ -259,11 +259,10 @@ async fn a_job_with_an_untagged_round_ends_and_keeps_that_round_and_its_charge()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_party_that_took_an_untagged_total_enters_no_further_round() -> Result<()> {
-    let mut world = Deployment::one(None).await?;
+    let world = Deployment::one(None).await?;
     let job = run_first_round(&world).await?;
-    // Earlier versions wrote neither record.
+    // Earlier versions wrote no such record.
     let id = job.to_string();
-    world.authorities[0].restart_after(Batch::new().del_record("tagged-job", &id)).await?;
     let store = Store::open(&world.config("p0")?.store).await?;
     store.commit(Batch::new().del_record("totals-verified", &id)).await?;
     store.close().await;

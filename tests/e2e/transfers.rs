@@ -148,10 +148,9 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
         assert_eq!(ask(&format!("results/{round}/chunks/0")).await?.code(), "SUM_ERASED");
     }
 
-    let rejoin = async |world: &Deployment, own: &str, requires: bool| {
+    let rejoin = async |world: &Deployment, own: &str| {
         unlocked(&world.config(own)?.store).await?;
         let (party, trainer) = (world.party(own).await?, CsvTrainer::new(name(own), &files[0]));
-        party.require_verified(requires);
         ended(vec![tokio::spawn(async move { party.run(job, trainer).await })]).await
     };
     let tags = get(format!("{url}/model/tags")).await?.bytes().await?;
@@ -160,7 +159,7 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
     let wrong = Batch::new().put_record("model-tag", &key("p1"), vec![7; 16]);
     for lie in [Batch::new().del_records("model-tag", ""), wrong] {
         world.aggregator.restart_after(lie).await?;
-        let why = rejoin(&world, "p0", false).await.err().context("an unconfirmed model")?;
+        let why = rejoin(&world, "p0").await.err().context("an unconfirmed model")?;
         assert!(why.to_string().contains("no party has confirmed"), "{why}");
     }
     world
@@ -169,7 +168,7 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
         .await?;
     // The second start finds the model in the party's own store.
     for _ in 0..2 {
-        assert_eq!(rejoin(&world, "p0", true).await?, computed);
+        assert_eq!(rejoin(&world, "p0").await?, computed);
     }
 
     let folder = world.config("p1")?.store;
@@ -177,6 +176,6 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
     let store = Store::open(&folder).await?;
     store.commit(Batch::new().del_job(&job.to_string())).await?;
     store.close().await;
-    assert_eq!(rejoin(&world, "p1", true).await?, computed);
+    assert_eq!(rejoin(&world, "p1").await?, computed);
     Ok(())
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use quorate_client::{PolicyChange, Protection};
 use quorate_client::accountant::Accountant;
 use quorate_client::api::{JobOutcome, JobSpec};
 use quorate_client::learn::data::Table;
@@ -13,6 +12,7 @@ use quorate_client::learn::metrics::auc;
 use quorate_client::party::{PartyError, VerticalFinished};
 use quorate_client::store::{Store, folder};
 use quorate_client::vertical::block::features;
+use quorate_client::{PolicyChange, Protection};
 use quorate_crypto::dp::account::{epsilon_zcdp, rho_of_sigma, sigma_for_zcdp};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::fedv::linear::FEATURE_BITS;
@@ -312,7 +312,9 @@ async fn label_noise_is_charged_and_a_later_job_past_the_budget_is_refused() -> 
     let job = create(&world, spec.clone()).await?;
     let holder = world.connect_as_stored(world.config("bank")?).await?;
     let consents = [Protection::Vertical].into();
-    holder.decide(&PolicyChange { private: Some(limit), consents, ..PolicyChange::default() }).await?;
+    holder
+        .decide(&PolicyChange { private: Some(limit), consents, ..PolicyChange::default() })
+        .await?;
     let table = file(0)?;
     let mut running = vec![(0, tokio::spawn(async move { holder.run_vertical(job, table).await }))];
     for party in 1..3 {

@@ -8,6 +8,8 @@
 
 mod libc;
 mod payments;
+#[path = "../protection.rs"]
+mod protection;
 mod restores;
 mod sealed;
 mod sums;

@@ -40,6 +40,7 @@ fn spec() -> Result<PaymentsJobSpec> {
         versions: 1,
         queries: QueryLimits { total: 100, per_window: 100, window_ms: 60_000, per_account: 100 },
         strict: false,
+        alert_at: None,
     })
 }
 
@@ -52,6 +53,7 @@ pub(crate) fn party_name(process: &str) -> Result<String> {
 
 pub(crate) fn job() -> Result<JobSpec> {
     let job = JobSpec::of_workload("payments", 4, Workload::Payments(spec()?));
+    let job = JobSpec { exact: Some(true), ..job };
     Ok(JobSpec { quorum: 3, straggler_grace_seconds: 30.0, round_timeout_seconds: 30.0, ..job })
 }
 

@@ -43,6 +43,7 @@ pub(crate) fn job() -> JobSpec {
     JobSpec {
         straggler_grace_seconds: 30.0,
         round_timeout_seconds: 30.0,
+        sealed: Some(true),
         ..JobSpec::of_workload("sealed", 3, workload())
     }
 }

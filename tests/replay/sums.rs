@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::protection::allow_any_job;
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, JobStatus, SumTable, ThresholdTable};
 use quorate_client::party::{Party, PartyConfig, SumResult};
@@ -146,7 +147,7 @@ impl ReplayedServices {
                 let (job, sums) = (job.context("a job")?, Arc::clone(&self.sums));
                 world::spawn_in(process, async move {
                     let summed = async {
-                        let connected = Party::connect(config).await?;
+                        let connected = allow_any_job(Party::connect(config).await?).await?;
                         anyhow::Ok(match kind {
                             WorldKind::Vertical => vertical::train(&connected, job).await?,
                             WorldKind::Sealed => sealed::train(&connected, job, &folder)

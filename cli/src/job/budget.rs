@@ -139,7 +139,7 @@ pub(super) async fn read_account<'a>(
         mechanism: noise.mechanism,
         noise_multiplier: noise.multiplier,
         clip: noise.clip,
-        h: manifest.noise_divisor(),
+        h: manifest.count_noise_shares(),
         delta: noise.delta,
         epsilon: limit,
         limit_delta,

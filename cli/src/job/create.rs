@@ -18,8 +18,8 @@ use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
 use quorate_protocols::fedv::label_charge;
 use quorate_protocols::internal::BudgetLimit;
-use quorate_protocols::job::{AuthorityKey, JobPackage, Manifest};
-use quorate_protocols::policy::Charge;
+use quorate_protocols::job::{AuthorityKey, JobPackage, Manifest, Protection};
+use quorate_protocols::policy::{Charge, DEFAULT_EPSILON};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{WORKLOAD_TABLES, Workload};
 use quorate_runtime::clock::now_ms;
@@ -31,7 +31,7 @@ use quorate_service::warning;
 
 use super::from_schema::{self, JobFlags};
 use super::monthly::MonthlyFlags;
-use super::payments::PaymentsFlags;
+use super::payments::{PaymentsFlags, set_threshold};
 use super::training_flags::TrainingFlags;
 use super::{asked, budget, outcome_text, vertical};
 use crate::job_ids::one_job;
@@ -67,7 +67,7 @@ pub(super) struct CreateArgs {
     /// its party.
     ///
     /// A job needs at least three parties, or two with --model boost and --lone-scores.
-    #[arg(long, value_name = "PARTY.toml", num_args = 2.., conflicts_with_all = ["validation_fraction", "exact"])]
+    #[arg(long, value_name = "PARTY.toml", num_args = 2.., conflicts_with_all = ["validation_fraction", "exact", "sealed", "shared_noise"])]
     vertical: Vec<PathBuf>,
     /// Finished vertical or payments training whose model scores new rows. The same parties take part,
     /// on the same stores. The job spends no privacy budget.
@@ -84,7 +84,7 @@ pub(super) struct CreateArgs {
     label_holder: Option<Name>,
     /// Schema of the tables to compute statistics of: row counts, means, standard deviations,
     /// correlations and quantiles.
-    #[arg(long, value_name = "SCHEMA.toml", requires = "parties", conflicts_with_all = ["train", "vertical", "exact"])]
+    #[arg(long, value_name = "SCHEMA.toml", requires = "parties", conflicts_with_all = ["train", "vertical"])]
     stats: Option<PathBuf>,
     /// Finished model to evaluate on new rows.
     ///
@@ -94,7 +94,7 @@ pub(super) struct CreateArgs {
         long,
         value_name = "MODEL.json|SCHEMA.toml",
         requires = "parties",
-        conflicts_with_all = ["train", "vertical", "stats", "from", "exact"]
+        conflicts_with_all = ["train", "vertical", "stats", "from"]
     )]
     evaluate: Vec<PathBuf>,
     /// Column that holds the probability of the positive class (with --evaluate).
@@ -104,12 +104,14 @@ pub(super) struct CreateArgs {
     /// repeated (with --evaluate).
     #[arg(long, value_name = "COLUMN", requires = "evaluate")]
     group: Vec<String>,
-    /// Score from which a row counts as an alert, for --group (with --evaluate).
+    /// Score from which a row counts as an alert (with --payments, --predict, or --evaluate and --group).
     ///
-    /// Pass a probability such as 0.2, or a target on the validation rows: `precision=0.5`, `100`
+    /// A payments job takes a probability, by default 0.2, and each query returns only that alert.
+    /// With --evaluate, pass a probability such as 0.2, or a target on the validation rows: `precision=0.5`, `100`
     /// alerts or `1%` alerts. By default there are as many alerts as positive validation rows.
     /// Without validation rows, the default is 0.5.
-    #[arg(long, value_name = "CHOICE", requires = "evaluate")]
+    #[arg(long, value_name = "CHOICE")]
+    #[arg(conflicts_with_all = ["file", "train", "from", "vertical", "stats", "audit"])]
     alert_at: Option<AlertChoice>,
     /// Models of one training to test for membership leaks, with the final model last.
     ///
@@ -120,7 +122,7 @@ pub(super) struct CreateArgs {
         value_name = "MODEL.json",
         requires = "parties",
         num_args = 1..,
-        conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate", "exact"]
+        conflicts_with_all = ["train", "vertical", "stats", "from", "evaluate"]
     )]
     audit: Vec<PathBuf>,
     /// Column and value that mark the training rows, such as `trained=yes`, if the training had no
@@ -340,23 +342,21 @@ async fn create_job(
     if args.file.is_none() && draft.vertical.is_some() {
         draft.vertical_edition = Some(GROWING_BATCHES_EDITION);
     }
+    if let Some(choice) = args.alert_at.filter(|_| args.evaluate.is_empty()) {
+        set_threshold(&mut draft, choice)?;
+    }
     args.keys.apply(&mut draft);
     let earlier = earlier.as_deref();
-    let epsilon = args.forest.find_default_epsilon(&args.settings);
-    args.settings.set_privacy(&mut draft, earlier, epsilon)?;
+    if args.file.is_none() && args.predict.is_none() {
+        args.settings.set_privacy(&mut draft, earlier, args.month.window.unwrap_or(1))?;
+    }
     args.settings.training.set_keys(&mut draft)?;
     let job = foresee(client, &draft).await?;
     let has_default_limit = args.train.is_some() && args.settings.training.max_rows.is_none();
     if has_default_limit && job.workload().has_boosted_trees() {
         from_schema::note_row_limit(job.workload().max_table_rows(), job.max_parties(), tell);
     }
-    let exact_note = job.warn_of_exact_trees();
-    // `quorate train` shows only warnings, and its user must know that the trees are not private.
-    let remark =
-        if args.settings.training.epsilon.is_some() { Remark::warning } else { Remark::note };
-    let created = post(client, &draft, job, earlier, args.file.is_some(), tell).await?;
-    exact_note.into_iter().for_each(|note| tell(remark(note)));
-    Ok(created)
+    post(client, &draft, job, earlier, args.file.is_some(), tell).await
 }
 
 /// Returns the job that scores rows with the model of the finished job `id`.
@@ -463,6 +463,7 @@ async fn preflight(
     for warning in warnings.into_iter().flatten() {
         tell(Remark::warning(warning));
     }
+    describe_protection(&manifest).into_iter().map(Remark::note).for_each(&mut *tell);
     asked::foretell(client, &manifest).await;
     let looks = info.authorities.iter().map(|listed| async {
         let check = check_authority(listed, &manifest, ahead_ms, limits_labels);
@@ -483,6 +484,35 @@ async fn preflight(
         Some(why) => bail!(why),
         None => Ok(()),
     }
+}
+
+/// Says what a job reveals, and what it asks of each owner.
+fn describe_protection(job: &Manifest) -> Vec<String> {
+    let mut notes = vec![format!("protection: {}", job.describe_protection())];
+    let consents = job
+        .list_protections()
+        .into_iter()
+        .filter(|own| !matches!(own, Protection::Private | Protection::Vectors));
+    let flags = Vec::from_iter(consents.map(Protection::flag));
+    if !flags.is_empty() {
+        let flags = flags.join(" ");
+        notes.push(format!("each owner must consent, with `quorate party approve` or `quorate party decide {flags}`"));
+    }
+    let is_charged = job.protection() != Protection::Vectors
+        && (job.charge(0).is_some() || label_charge(job).is_some());
+    let epsilon = job.epsilon().filter(|_| is_charged).map_or(0.0, |(epsilon, _)| epsilon);
+    if epsilon > DEFAULT_EPSILON * (1.0 + 1e-6) {
+        notes.push(format!(
+            "the job exceeds a default budget of {DEFAULT_EPSILON}, so each owner needs `quorate party decide --private` with more"
+        ));
+    } else if epsilon > 0.99 * DEFAULT_EPSILON {
+        notes.push(
+            "the job spends a whole default budget. A further job on the same store needs `quorate party decide` with \
+             --date or a larger --private"
+                .to_owned(),
+        );
+    }
+    notes
 }
 
 /// What an authority showed about a job to come.

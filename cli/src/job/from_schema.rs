@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use quorate_client::api::JobSpec;
-use quorate_client::internal::{Remark, is_month, use_clipped_steps};
+use quorate_client::api::{JobSpec, PrivacyTable};
+use quorate_client::internal::{Remark, divide_epsilon, is_month, use_clipped_steps};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::boost::with_real_target;
 use quorate_client::learn::continued::continued;
@@ -18,6 +18,8 @@ use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
 use quorate_protocols::job::MAX_TITLE_BYTES;
+use quorate_protocols::job::Protection;
+use quorate_protocols::policy::DEFAULT_EPSILON;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Fairness, Robust, Schema, Workload};
 use quorate_service::commands::serve::parse_name;
@@ -55,10 +57,10 @@ pub(crate) struct JobFlags {
     /// Search for the best settings instead of training. The result contains a job with these settings (with --train).
     #[arg(long, requires = "train")]
     tune: bool,
-    /// Name under which the authorities track the budget (with --epsilon). The default is that of the
+    /// Name under which the authorities track the budget. The default is that of the
     /// earlier model with --from, or else `default`. A month at the start of --title, such as 2026-06,
     /// replaces `default` and earlier months.
-    #[arg(long, value_name = "NAME", requires = "epsilon", value_parser = parse_name)]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["file", "sealed", "exact"], value_parser = parse_name)]
     data_set: Option<Name>,
     /// Title of the job.
     #[arg(long, conflicts_with = "file")]
@@ -73,20 +75,21 @@ impl JobFlags {
         Self { parties: Some(parties), title, ..Self::default() }
     }
 
-    /// Applies `--epsilon` to a new training, or to one that continues from an `earlier` model.
+    /// Gives a job from flags its epsilon and data set. It may continue from an `earlier` model, and shares the epsilon with
+    /// the other jobs of its `window`.
     pub(super) fn set_privacy(
         &self,
         draft: &mut JobSpec,
         earlier: Option<&ModelFile>,
-        default: Option<f64>,
+        window: u8,
     ) -> anyhow::Result<()> {
-        let Some(epsilon) = self.training.epsilon.or(default) else { return Ok(()) };
+        let epsilon = self.training.epsilon.unwrap_or(DEFAULT_EPSILON);
         ensure!(
             epsilon > 0.0 && epsilon.is_finite(),
             "--epsilon must be a positive number, such as 4"
         );
         // A vertical job has its own noise, on the labels.
-        if draft.vertical.is_some() {
+        if draft.vertical.is_some() || !self.training.has_noise() {
             return Ok(());
         }
         let inherited = earlier.and_then(|model| Some(&model.noise.as_ref()?.data_set));
@@ -95,8 +98,8 @@ impl JobFlags {
             self.title.as_ref().and_then(|title| title.get(..7)).filter(|own| is_month(own));
         let usual = month.filter(|_| usual == "default" || is_month(usual)).unwrap_or(usual);
         let data_set = self.data_set.as_ref().map_or(usual, Name::as_str);
-        let table = serde_json::json!({ "epsilon": epsilon, "data_set": data_set });
-        draft.privacy = Some(serde_json::from_value(table)?);
+        let (epsilon, data_set) = (divide_epsilon(epsilon, window), Name::new(data_set)?);
+        draft.privacy = Some(PrivacyTable { epsilon, data_set, ..PrivacyTable::default() });
         Ok(())
     }
 
@@ -160,8 +163,7 @@ impl JobFlags {
         mut workload: Workload,
         request: &TrainingRequest,
     ) -> anyhow::Result<Workload> {
-        let (has_noise, is_narrow) =
-            (self.training.epsilon.is_some(), self.training.has_small_words());
+        let (has_noise, is_narrow) = (self.training.has_noise(), self.training.has_small_words());
         ensure!(
             !(is_narrow && workload.has_boosted_trees()),
             "the scheme elgamal cannot open the many large sums of boosted trees; use --model id3"
@@ -173,7 +175,14 @@ impl JobFlags {
                 ("--tune", self.tune),
             ];
             if let Some((flag, _)) = given.iter().find(|(_, is_given)| *is_given) {
-                bail!("with noise or elgamal, this model trains by clipped steps; remove {flag}");
+                ensure!(
+                    has_noise,
+                    "with elgamal, this model trains by clipped steps; remove {flag}"
+                );
+                bail!(
+                    "with noise, this model trains by clipped steps; remove {flag}, or use {}",
+                    Protection::Exact.advise()
+                );
             }
         }
         if is_narrow && self.training.max_rows.is_none() {
@@ -383,10 +392,8 @@ pub(super) fn evaluation(
     };
     let parties = settings.wish()?.parties;
     let raised = with_max_rows(&workload, parties, ALL_ROWS / u64::from(parties.max(1)));
-    let workload = raised
-        .ok()
-        .filter(|_| !has_short_words && settings.training.epsilon.is_none())
-        .unwrap_or(workload);
+    let workload =
+        raised.ok().filter(|_| !has_short_words && settings.training.exact).unwrap_or(workload);
     settings.check_of(&format!("evaluate {what}"), workload)
 }
 

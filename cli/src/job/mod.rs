@@ -371,6 +371,7 @@ fn print(
     say!("job        {}", job.job);
     say!("title      {}", job.title);
     say!("scheme     {}", job.scheme);
+    say!("protection {}", job.protection_text);
     let phase = if standstill == Some(Standstill::Suspended) {
         "suspended".to_owned()
     } else {

@@ -35,6 +35,10 @@ pub(super) struct MonthlyFlags {
     /// it. The default is --parties.
     #[arg(long, value_name = "N", requires = "monthly", conflicts_with = "quorum")]
     min_parties: Option<u32>,
+    /// Number of months that each job counts, as in `quorate party decide --window`. Each row is in so many jobs, which
+    /// share the epsilon. The default is 1.
+    #[arg(long, value_name = "MONTHS", requires = "monthly", value_parser = clap::value_parser!(u8).range(1..=60))]
+    pub(super) window: Option<u8>,
     /// Longest time for a monthly run, such as 90m. The default is 3h, and 0 sets no limit.
     #[arg(long, value_name = "TIME", requires = "monthly", value_parser = parse_deadline)]
     deadline: Option<Duration>,

@@ -129,7 +129,7 @@ pub(super) async fn result(
 /// values: h parts are what its privacy rests on, and every member added one.
 pub(crate) fn sigma_total(manifest: &Manifest, round: u32, members: usize) -> Option<f64> {
     let noise = manifest.noise_of_parties()?;
-    let parts = manifest.noise_divisor().max(1);
+    let parts = manifest.count_noise_shares();
     let workload = &manifest.workload;
     let words = round_scale(workload, noise, round, parts);
     let scale = match workload.purpose(round) {

@@ -30,7 +30,7 @@ fn list_schemes() -> PossibleValuesParser {
 /// it.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct TrainingFlags {
-    /// Model to train. The default is boosted trees, which are sealed if the services allow it,
+    /// Model to train. The default is boosted trees, which are private rules unless you name another protection,
     /// logistic regression with elgamal and with --vertical, or accounts with --payments.
     #[arg(long, value_parser = models())]
     pub(crate) model: Option<String>,
@@ -50,14 +50,19 @@ pub(crate) struct TrainingFlags {
     /// evaluations, and 2^25 with statistics.
     #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u64).range(MIN_TABLE_ROWS..))]
     pub(crate) max_rows: Option<u64>,
-    /// Exact trees instead of sealed trees. Their sums reveal the rows of a rare class to the
-    /// aggregator, the job's creator and every party. A payments model gets no noise.
-    #[arg(long)]
+    /// Sealed trees instead of private ones. No server sees their sums, but a member who invents rows can rebuild frauds.
+    /// Each owner must consent.
+    #[arg(long, conflicts_with_all = ["exact", "shared_noise", "epsilon"])]
+    pub(crate) sealed: bool,
+    /// No noise, so results can show single rows, and a payments job returns scores instead of alerts. Each owner must consent.
+    #[arg(long, conflicts_with_all = ["shared_noise", "epsilon"])]
     pub(crate) exact: bool,
-    /// Privacy budget that a training or evaluation spends, such as 4. Boosted trees on two classes are then
-    /// private: epsilon bounds what anybody learns about a row. They need thousands of cases. To other
-    /// models, the parties add the noise. In a vertical job, it hides each label, and in a payments job
-    /// each account; there the default is 4.
+    /// A share of the noise from each party, instead of all of it. Epsilon then holds only if few members collude. Each owner
+    /// must consent.
+    #[arg(long)]
+    pub(crate) shared_noise: bool,
+    /// Privacy budget that the job spends. The default is 4, which is also a store's whole default budget. It bounds what
+    /// anybody learns about a row, in a vertical job about a label, and in a payments job about an account.
     #[arg(long, value_name = "E")]
     pub(crate) epsilon: Option<f64>,
     /// Column of dates or times. Every party validates boosted trees on its newest rows instead of
@@ -114,6 +119,11 @@ impl TrainingFlags {
         scheme.is_some_and(|scheme| scheme.info().family == Family::Threshold)
     }
 
+    /// Returns whether the flags leave the job its epsilon.
+    pub(crate) const fn has_noise(&self) -> bool {
+        !self.sealed && !self.exact
+    }
+
     /// Returns whether the scheme can open only small sums.
     pub(super) fn has_small_words(&self) -> bool {
         self.scheme.as_deref() == Some("elgamal")
@@ -126,6 +136,9 @@ impl TrainingFlags {
     pub(super) fn set_keys(&self, draft: &mut JobSpec) -> anyhow::Result<()> {
         let mut rest = self.clone();
         set(&mut draft.scheme, &mut rest.scheme);
+        draft.sealed = self.sealed.then_some(true).or(draft.sealed);
+        draft.exact = self.exact.then_some(true).or(draft.exact);
+        draft.shared_noise = self.shared_noise.then_some(true).or(draft.shared_noise);
         if let Some(tree) = &mut draft.tree {
             set(&mut tree.depth, &mut rest.depth);
         }
@@ -164,9 +177,6 @@ impl TrainingFlags {
                 format!("--{flag} requires a new training with --model boost; remove the flag")
             }
         };
-        if self.exact {
-            draft.sealed = Some(false);
-        }
         macro_rules! set {
             ($($field:ident => $key:ident as $flag:literal),*) => {$(
                 if let Some(value) = self.$field {

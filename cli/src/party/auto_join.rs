@@ -10,7 +10,7 @@ use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
 use quorate_client::internal::{JobInput, WorseModel, check_columns, list_table_files};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::workload::Purpose;
 
@@ -141,8 +141,9 @@ struct Search<'a> {
     fault: Option<String>,
     /// Jobs that were looked into, and whether the party can take part.
     fits: BTreeMap<Hex32, bool>,
-    /// Jobs that fit the party's file and limits. Only the owner's consent to them can still change.
-    suitable: BTreeMap<Hex32, Manifest>,
+    /// Jobs that fit the party's file and limits. Only the owner's consent to them can still change. Each comes with the
+    /// protections that the policy does not allow.
+    suitable: BTreeMap<Hex32, (Manifest, Vec<Protection>)>,
 }
 
 impl Search<'_> {
@@ -175,7 +176,7 @@ impl Search<'_> {
                 if !self.ask(status)? {
                     continue;
                 }
-                let Some(manifest) = self.suitable.get(&status.job) else { continue };
+                let Some((manifest, _)) = self.suitable.get(&status.job) else { continue };
                 match self.bring(status.job, manifest).await {
                     Ok(data) => {
                         self.news.lock().0.insert(status.job);
@@ -296,7 +297,11 @@ impl Search<'_> {
             }
         };
         // Some limits bind new jobs only. Others are checked again when the party takes the job up.
-        let accepted = if is_joined { Ok(()) } else { self.party.may_join(&manifest).await };
+        let (accepted, missing) = match self.party.may_join(&manifest).await {
+            Err(PartyError::NoConsent { missing, .. }) => (Ok(()), missing),
+            _ if is_joined => (Ok(()), Vec::new()),
+            verdict => (verdict, Vec::new()),
+        };
         // What others see of this choice depends on the names of the columns, and on nothing else in the file.
         let fit = match accepted {
             Ok(()) => check_columns(self.party, &manifest, self.args.source()?).await,
@@ -306,14 +311,14 @@ impl Search<'_> {
             self.pass_by(status, format!("{error:#}"));
             return Ok(false);
         }
-        self.suitable.insert(status.job, manifest);
+        self.suitable.insert(status.job, (manifest, missing));
         self.ask(status)
     }
 
     /// Whether the owner agrees to a job, as far as there is a word.
     fn ask(&mut self, status: &JobStatus) -> anyhow::Result<bool> {
-        let Some(manifest) = self.suitable.get(&status.job) else { return Ok(false) };
-        let (word, first) = self.consent.word(status, manifest)?;
+        let Some((manifest, missing)) = self.suitable.get(&status.job) else { return Ok(false) };
+        let (word, first) = self.consent.word(status, manifest, missing)?;
         match word {
             OwnerDecision::Yes => {
                 self.fits.insert(status.job, true);

@@ -4,8 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use clap::Args;
-use quorate_client::internal::{Decision, count_trainings, is_month, name_month};
+use quorate_client::internal::{
+    Decision, count_trainings, find_default_budget, is_month, name_month, upgrade_policy,
+};
 use quorate_client::party::DEFAULT_DATA_SET;
+use quorate_protocols::job::Protection;
 use quorate_protocols::policy::Spent;
 use quorate_protocols::wire::Name;
 use quorate_runtime::accountant::Accountant;
@@ -20,8 +23,8 @@ pub(super) struct BudgetArgs {
     /// Store folder of the party.
     #[arg(long, value_name = "DIR")]
     store: PathBuf,
-    /// New limit on the total epsilon of the data set, at delta 1e-6. Until it is set, jobs stop at 10.
-    /// It cannot exceed the limit of `quorate party decide`.
+    /// New limit on the total epsilon of the data set, at delta 1e-6. Until it is set, jobs over vectors stop at 10.
+    /// For other jobs, it can only lower the budget of `quorate party decide --private`.
     #[arg(long, value_name = "EPSILON")]
     limit: Option<f64>,
     /// Data set whose limit is set, as in `quorate party --data-set`.
@@ -49,6 +52,7 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
         ensure!(limit.is_finite() && limit >= 0.0, "--limit is {limit}; it must be at least 0");
         let data_set = Name::new(data_set.as_deref().unwrap_or(DEFAULT_DATA_SET))?;
         decision.iter().try_for_each(|own| check_tightening(own, &data_set, limit))?;
+        upgrade_policy(&store).await?;
         fix_limit(&store, &data_set, limit).await?;
     }
     let (spent, mut limits) = (Accountant::spent(&store, delta).await?, list_limits(&store).await?);
@@ -58,8 +62,13 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     if !is_monthly && has_lost_trainings(&store, DEFAULT_DATA_SET).await? {
         limits.entry(DEFAULT_DATA_SET.to_owned()).or_insert(0.0);
     }
-    let decided = decision.map(|own| own.level.epsilon());
-    limits.values_mut().for_each(|own| *own = own.min(decided.unwrap_or(*own)));
+    let decided = match &decision {
+        Some(decision) => decision.epsilon,
+        None => Some(find_default_budget(&store).await?),
+    };
+    if let Some(budget) = decided.filter(|_| decision.as_ref().is_some_and(bounds_all_jobs)) {
+        limits.values_mut().for_each(|own| *own = own.min(budget));
+    }
     if json {
         let mut shown = serde_json::json!({ "party": name, "spent": spent, "limits": limits });
         if !trainings.is_empty() {
@@ -87,7 +96,7 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     for (data_set, limit) in limits {
         say!("{data_set}: the limit is epsilon {limit}");
     }
-    decided.into_iter().for_each(|limit| say!("the decided limit is epsilon {limit}"));
+    decided.into_iter().for_each(|limit| say!("the policy's budget for a row is epsilon {limit}"));
     if let Some(at_ms) = restored {
         let months = at_ms.filter(|_| is_monthly).map(|at| format!(" up to {}", name_month(at)));
         say!(
@@ -99,14 +108,22 @@ pub(super) async fn run(args: BudgetArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns whether the policy's budget bounds every job, so that a higher limit has no effect.
+fn bounds_all_jobs(decision: &Decision) -> bool {
+    !decision.allows_any_job() && !decision.consents.contains(&Protection::Vectors)
+}
+
 /// Rejects a limit that would have no effect under a decision.
 fn check_tightening(decision: &Decision, data_set: &Name, limit: f64) -> anyhow::Result<()> {
-    let decided = decision.level.epsilon();
+    let Some(decided) = decision.epsilon.filter(|_| bounds_all_jobs(decision)) else {
+        return Ok(());
+    };
     ensure!(
         limit <= decided,
-        "--limit is {limit}, but the decided limit is {decided}; raise that with `quorate party decide`"
+        "--limit is {limit}, but the policy's budget is {decided}; raise that with `quorate party decide --private`"
     );
     match decision.months {
+        _ if decision.consents.contains(&Protection::Payments) => {}
         Some(_) => ensure!(
             is_month(data_set.as_str()),
             "this party has a budget for each month; name one, as in --data-set 2026-06"

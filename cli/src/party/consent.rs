@@ -1,5 +1,5 @@
-//! What a party's owner agrees to with `--auto-join`: jobs within the settings begin by themselves, and any other waits for
-//! `quorate party approve`.
+//! Asks a party's owner about single jobs: those that the store's policy does not allow, and with `--auto-join` those outside
+//! its limits. They wait for `quorate party approve`.
 //!
 //! The party holds its store while it runs, so both speak through a folder in it: the party writes down what a job
 //! would open, and the owner's answer lies beside that.
@@ -13,9 +13,10 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use quorate_client::api::{Hex32, JobStatus, WorkloadKind};
-use quorate_client::party::DEFAULT_DATA_SET;
+use quorate_client::internal::{answer_job, is_approved, locate_consents};
+use quorate_client::party::{DEFAULT_DATA_SET, Party, PartyError};
 use quorate_protocols::internal::PaymentsKind;
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
 use quorate_runtime::clock::now_ms;
@@ -24,18 +25,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::screen::{self, ApprovalRequest};
+use crate::job_ids::short;
 
-/// The folder in the store.
-const FOLDER: &str = "consent";
 /// The jobs that the party has begun.
 const BEGUN: &str = "begun.json";
-/// How the party takes jobs, for `quorate doctor`.
-const TAKES: &str = "takes.json";
 /// Thirty days.
 const MONTH_MS: u64 = 30 * 24 * 3_600_000;
 
 /// The jobs that `--auto-join` may join without the owner's approval.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Args, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(super) struct Allowed {
     /// Kind of job that --auto-join may join without approval: audit, average, bayes, boost, evaluate, payments, stats,
     /// sum, train, tree, tune or vertical. Can be repeated. A job outside any --allow-* limit waits for `quorate party
@@ -50,9 +48,6 @@ pub(super) struct Allowed {
     /// approval.
     #[arg(long, value_name = "PARTIES")]
     allow_from: Option<u32>,
-    /// Restriction of --auto-join to jobs that add noise. Other jobs need approval.
-    #[arg(long)]
-    allow_noised: bool,
     /// Maximum number of jobs on one data set that --auto-join may join without approval in 30 days.
     #[arg(long, value_name = "JOBS")]
     allow_monthly: Option<u32>,
@@ -64,10 +59,6 @@ fn kind(text: &str) -> Result<WorkloadKind, String> {
 }
 
 impl Allowed {
-    pub(super) fn list_kinds(&self) -> Vec<WorkloadKind> {
-        self.allow_job.clone()
-    }
-
     /// Why a job is outside of what is allowed; empty if it is not.
     fn outside(&self, manifest: &Manifest, me: &Name, begun: usize) -> Vec<String> {
         let (kind, floor) = (WorkloadKind::from(&manifest.workload), manifest.floor());
@@ -96,9 +87,6 @@ impl Allowed {
         }
         if let Some(least) = self.allow_from.filter(|least| floor < *least) {
             why.push(format!("{floor} contributors to a sum, but you require {least}"));
-        }
-        if self.allow_noised && !manifest.hides_records() {
-            why.push("sums without noise".to_owned());
         }
         if let Some(most) = self.allow_monthly.filter(|most| begun >= *most as usize) {
             why.push(format!("more than {most} jobs in 30 days on this data set"));
@@ -175,33 +163,35 @@ impl OwnerConsent {
         (me, data_set): (&Name, Option<&str>),
     ) -> anyhow::Result<Self> {
         let folder = folder(store)?;
-        write(&folder.join(TAKES), &serde_json::to_vec(allowed)?)?;
         let data_set = data_set.unwrap_or(DEFAULT_DATA_SET).to_owned();
         Ok(Self { folder, allowed: allowed.clone(), me: me.clone(), data_set })
     }
 
-    /// The owner's word on a job. One that is outside of the settings is written down, and told in words the first time.
+    /// The owner's word on a job. One that is outside of the settings, or has `missing` consents, is written down, and
+    /// told in words the first time.
     pub(super) fn word(
         &self,
         status: &JobStatus,
         manifest: &Manifest,
+        missing: &[Protection],
     ) -> anyhow::Result<(OwnerDecision, Option<String>)> {
         let job = status.job;
         if self.folder.join(format!("{job}.no")).exists() {
             return Ok((OwnerDecision::No, None));
         }
-        if self.allowed == Allowed::default() {
+        let store = self.folder.parent().unwrap_or(&self.folder);
+        if is_approved(store, job) || self.allowed == Allowed::default() && missing.is_empty() {
             return Ok((OwnerDecision::Yes, None));
         }
         let begun = self.begun()?;
-        let said = self.folder.join(format!("{job}.yes")).exists();
-        if said || begun.contains_key(&job.to_string()) {
+        if begun.contains_key(&job.to_string()) && missing.is_empty() {
             return Ok((OwnerDecision::Yes, None));
         }
         let since = now_ms().saturating_sub(MONTH_MS);
         let counts = |begun: &&StartedJob| begun.at_ms >= since && begun.uses(&self.data_set);
         let begun = begun.values().filter(counts).count();
-        let outside = self.allowed.outside(manifest, &self.me, begun);
+        let mut outside = name_missing(missing);
+        outside.extend(self.allowed.outside(manifest, &self.me, begun));
         if outside.is_empty() {
             return Ok((OwnerDecision::Yes, None));
         }
@@ -213,8 +203,7 @@ impl OwnerConsent {
             write(&file, &serde_json::to_vec(&asked)?)?;
         }
         let first = known.is_none().then(|| {
-            let short: String = job.to_string().chars().take(12).collect();
-            let store = self.folder.parent().unwrap_or(&self.folder).display();
+            let (short, store) = (short(&job), store.display());
             format!(
                 "it is outside of your settings ({}) and waits for `quorate party approve {short} --store {store}`",
                 outside.join("; ")
@@ -239,9 +228,50 @@ impl OwnerConsent {
 }
 
 fn folder(store: &Path) -> anyhow::Result<PathBuf> {
-    let folder = store.join(FOLDER);
+    let folder = locate_consents(store);
     fs::create_dir_all(&folder).with_context(|| folder.display().to_string())?;
     Ok(folder)
+}
+
+fn name_missing(missing: &[Protection]) -> Vec<String> {
+    let describe = |protection: &Protection| {
+        format!("no consent to {protection}, with which {}", protection.describe_risk())
+    };
+    missing.iter().map(describe).collect()
+}
+
+/// Fails unless the party may join a job that its owner has named.
+pub(super) async fn require_admission(
+    party: &Party,
+    store: &Path,
+    job: &Manifest,
+) -> anyhow::Result<()> {
+    match party.may_join(job).await {
+        Ok(()) => Ok(()),
+        Err(error) => Err(ask_owner(party, store, error.into()).await),
+    }
+}
+
+/// If `error` is a missing consent, leaves the job for `quorate party approve` to show, and names the `store` in the commands.
+pub(super) async fn ask_owner(party: &Party, store: &Path, error: anyhow::Error) -> anyhow::Error {
+    let Some(PartyError::NoConsent { job, missing, .. }) = error.downcast_ref() else {
+        return error;
+    };
+    let leave_request = async {
+        let status = party.status((*job).into()).await?;
+        let manifest = party.manifest((*job).into()).await?;
+        let request =
+            ApprovalRequest::new(&status, &manifest, party.name(), &name_missing(missing));
+        write(
+            &folder(store)?.join(format!("{job}.asked")),
+            &serde_json::to_vec(&PendingJob::new(request, *job))?,
+        )
+    };
+    if let Err(error) = leave_request.await {
+        tracing::debug!(%job, %error, "the job can be approved only by its whole id");
+    }
+    let place = format!("--store {}", store.display());
+    anyhow::anyhow!("{}", error.to_string().replace("--store DIR", &place))
 }
 
 /// The party is started for a job that its owner names.
@@ -249,9 +279,7 @@ fn folder(store: &Path) -> anyhow::Result<PathBuf> {
 /// # Errors
 /// The owner left it: whatever starts the party again does not know that.
 pub(super) fn takes_one(store: &Path, job: Hex32) -> anyhow::Result<()> {
-    // Nothing stands there, if the party never looked for jobs.
-    let _ = fs::remove_file(store.join(FOLDER).join(TAKES));
-    if store.join(FOLDER).join(format!("{job}.no")).exists() {
+    if locate_consents(store).join(format!("{job}.no")).exists() {
         let store = store.display();
         bail!("you left this job; to rejoin, run `quorate party approve {job} --store {store}`");
     }
@@ -295,7 +323,7 @@ pub(super) struct LeaveArgs {
 
 /// Takes a party out of a job that it is in.
 pub(super) fn leave(args: &LeaveArgs) -> anyhow::Result<()> {
-    let under_way = files(&args.store.join(FOLDER), "on")?;
+    let under_way = files(&locate_consents(&args.store), "on")?;
     let is_meant = |file: &&PathBuf| {
         file.file_stem().is_some_and(|job| job.to_string_lossy().starts_with(&args.job))
     };
@@ -306,12 +334,6 @@ pub(super) fn leave(args: &LeaveArgs) -> anyhow::Result<()> {
     write(&file.with_extension("no"), b"")?;
     say!("the party leaves the job; the other parties do not learn the reason");
     Ok(())
-}
-
-/// Whether the party of a store begins every job that its file has the columns for.
-pub(crate) fn takes_any(store: &Path) -> bool {
-    let takes = read::<Allowed>(&store.join(FOLDER).join(TAKES));
-    takes.is_ok_and(|takes| takes == Some(Allowed::default()))
 }
 
 fn read<T: for<'a> Deserialize<'a>>(file: &Path) -> anyhow::Result<Option<T>> {
@@ -357,7 +379,7 @@ pub(super) struct ApproveArgs {
 
 /// Shows what a job would open, and gives the owner's word on it to the party.
 pub(super) fn approve(args: &ApproveArgs) -> anyhow::Result<()> {
-    let folder = args.store.join(FOLDER);
+    let folder = locate_consents(&args.store);
     let waiting = waiting(&folder)?;
     let Some(text) = &args.job else {
         if waiting.is_empty() && !args.json {
@@ -378,14 +400,23 @@ pub(super) fn approve(args: &ApproveArgs) -> anyhow::Result<()> {
         return Ok(());
     }
     let mut matching = waiting.iter().filter(|asked| asked.job.to_string().starts_with(text));
-    let (Some(asked), None) = (matching.next(), matching.next()) else {
-        bail!(
-            "{text:?} does not match exactly one job that is waiting for approval; omit the id to list them all"
-        )
+    let job = match (matching.next(), matching.next(), text.parse()) {
+        (Some(asked), None, _) => {
+            say!("{}", asked.shown(args)?);
+            asked.job
+        }
+        // A program in Python or Rust has met the job, or no party has yet.
+        (None, _, Ok(job)) => {
+            crate::store::is_there(&args.store)?;
+            eprintln!(
+                "note: no party has shown this job yet; `quorate party --check` says what it reveals"
+            );
+            job
+        }
+        _ => bail!(
+            "{text:?} does not match exactly one job that is waiting for approval; give the whole id, or omit it to list them all"
+        ),
     };
-    say!("{}", asked.shown(args)?);
-    let job = asked.job;
-    let word = if args.reject { "no" } else { "yes" };
     if !args.yes && !args.reject && std::io::stdin().is_terminal() {
         eprint!("Take part? [y/N] ");
         let mut answer = String::new();
@@ -394,9 +425,7 @@ pub(super) fn approve(args: &ApproveArgs) -> anyhow::Result<()> {
             bail!("the job is still waiting for approval; use --reject to reject it");
         }
     }
-    let other = folder.join(format!("{job}.{}", if args.reject { "yes" } else { "no" }));
-    let _ = fs::remove_file(other);
-    write(&folder.join(format!("{job}.{word}")), b"")?;
+    answer_job(&args.store, job, !args.reject).with_context(|| folder.display().to_string())?;
     let what = if args.reject {
         "will not take part in the job"
     } else {
@@ -487,7 +516,6 @@ mod tests {
         assert_eq!(with(|a| a.allow_column = vec!["income".into()]), "columns: ill");
         assert_eq!(with(|a| a.allow_from = Some(2)), "");
         assert!(with(|a| a.allow_from = Some(3)).contains("2 contributors to a sum"));
-        assert_eq!(with(|a| a.allow_noised = true), "sums without noise");
         assert_eq!(with(|a| a.allow_monthly = Some(3)), "");
         assert!(with(|a| a.allow_monthly = Some(2)).contains("more than 2 jobs"));
     }

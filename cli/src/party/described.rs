@@ -220,7 +220,8 @@ pub(super) fn settings(workload: &Workload) -> String {
     if let Workload::Payments(spec) = workload
         && let PaymentsKind::Scoring(forest) = spec.kind()
     {
-        return format!("those of the training {forest}");
+        let threshold = spec.alert_at.map(|at| format!(", alert_at {at}")).unwrap_or_default();
+        return format!("those of the training {forest}{threshold}");
     }
     let mut found = Vec::new();
     if let Ok(Value::Object(table)) = serde_json::to_value(workload.without_scaling()) {

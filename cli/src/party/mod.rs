@@ -103,17 +103,18 @@ impl PartyArgs {
 
 #[derive(Debug, Subcommand)]
 enum PartyAction {
-    /// Store which jobs may read this party's rows, or print that policy.
+    /// Change which jobs may read this party's rows, or print that policy.
     ///
-    /// The policy binds every later run, also from Python and Rust. Flags can only tighten it.
-    /// Settings that you omit stay as they are. Stop the party before you change one.
+    /// By default, a store allows private jobs up to a total epsilon of 4. The policy binds every later run, also from
+    /// Python and Rust. --private or any consent replaces the list of consents, and other settings that you omit stay as
+    /// they are. Stop the party first.
     Decide(decide::DecideArgs),
     /// Print what jobs have spent of this party's privacy budgets, or set a budget's limit.
     Budget(budget::BudgetArgs),
     /// Show what the jobs that wait for approval would reveal, and approve one.
     ///
-    /// A party that runs with --auto-join and limits such as --allow-job joins a job outside those
-    /// limits only after you approve it.
+    /// A job needs approval if the store's policy does not allow its protection, or if it is outside limits of --auto-join
+    /// such as --allow-job.
     Approve(consent::ApproveArgs),
     /// Leave a job. The other parties do not learn the reason.
     Leave(consent::LeaveArgs),
@@ -180,8 +181,8 @@ struct Participation {
     /// payments job needs the network's payments or a bank's accounts.
     #[arg(long, value_name = "FILE")]
     data: PathBuf,
-    /// Columns to use in a sum or average, in this order, named as in the header of the data. By
-    /// default the party uses whole rows.
+    /// Columns to use in a sum or average, in this order, named as in the header of the data. Line r goes into round r.
+    /// A file with a header is read as vectors only with this flag.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     columns: Vec<String>,
     #[arg(skip)]
@@ -246,7 +247,7 @@ struct Participation {
     #[arg(long)]
     allow_reuse: bool,
     /// Consent that others may learn this party's own figures, even single rows. They can if it is
-    /// one of two contributors to exact counts, the only new party, or the only party whose table
+    /// one of two contributors to an exact sum, the only new party, or the only party whose table
     /// changed, or if a job selects other rows than earlier jobs. A change that one result has
     /// shown counts in all later jobs. The others may also run later jobs without this party, until
     /// it takes part again without the flag.
@@ -264,46 +265,14 @@ struct Participation {
     /// --model.
     #[arg(long, requires = "job")]
     check: bool,
-    /// Rules of `quorate party decide --sealed`, for as long as the store has no policy. The limit
-    /// then counts as --max-sealed-trainings does.
-    #[arg(long)]
-    sealed_until_decided: bool,
     #[arg(skip)]
     decision: Option<Decision>,
-    /// Rejection of jobs without noise, and of jobs with an epsilon above 10 at delta 1e-6 unless
-    /// --max-epsilon allows more.
-    #[arg(long)]
-    require_privacy: bool,
-    /// Rejection of every job over the party's table, unless it trains sealed trees that are coarse
-    /// enough, or adds noise with an epsilon of at most 10. This includes exact statistics,
-    /// evaluations and audits. Sums and averages of a table's rows need --allow-job. With --schema,
-    /// every job must keep to the target, classes and columns of that file.
-    #[arg(long)]
-    require_sealed: bool,
-    /// Maximum number of sealed trainings until the table changes in at least 300 rows. Each one
-    /// leaks more to a party that invents rows, and no number is safe. A training counts once for
-    /// every 3,200 leaves. With a limit, the party also rejects new sealed trees whose values have
-    /// no noise. Without one, it warns after 10.
-    #[arg(long, value_name = "N")]
-    max_sealed_trainings: Option<u32>,
     /// Maximum number of payments that a model trained with this bank may score in its whole life.
     /// The default is 1048576.
     #[arg(long, value_name = "N")]
     max_queries: Option<u64>,
-    /// Rejection of every total that the party cannot verify, instead of a warning. Unchecked
-    /// sealed trees, vertical and payments jobs, and the schemes secagg-plus, elgamal and paillier
-    /// have no verified totals.
-    #[arg(long)]
-    require_verified: bool,
-    /// Maximum total epsilon of the data set. The store remembers it, but the flag cannot raise a
-    /// limit from `party budget --limit`. While the flag is given, the party also rejects jobs
-    /// without noise. With --require-sealed, a job pays for the noise that holds against all other
-    /// parties.
-    #[arg(long, value_name = "EPSILON")]
-    max_epsilon: Option<f64>,
     /// Name of the data set that the rows belong to, such as the month 2026-06. The differencing
-    /// guard compares only tables of one data set. Unless the store has a policy, each data set
-    /// has its own privacy budget, and a month's job also charges the other months in its table.
+    /// guard compares only tables of one data set. Jobs over vectors or payments pay from its budget.
     #[arg(long, value_name = "NAME")]
     data_set: Option<String>,
     /// Seed for the noise, so that another process can reproduce the sums. INSECURE: anybody who
@@ -322,8 +291,8 @@ struct Participation {
     #[arg(long, value_name = "PORT")]
     health_port: Option<u16>,
     /// Output file for scores. The label holder of a vertical job writes the scores of its
-    /// unlabelled rows. The network of a payments job writes a score or a reason for each payment
-    /// that does not train.
+    /// unlabelled rows. The network of a payments job writes `alert` (with --exact `score`) and `alone`, or a reason,
+    /// for each payment that does not train.
     #[arg(long, value_name = "FILE.csv", output_file())]
     scores: Option<PathBuf>,
     /// Output file for the Shapley values of the unlabelled rows, in a vertical job of boosted
@@ -358,19 +327,12 @@ impl Participation {
         let mut rules = OwnerRules::default();
         rules.minima.k_min = self.min_k;
         rules.minima.colluders = self.min_colluders;
-        rules.minima.require_noise = self.require_privacy;
-        rules.max_epsilon = self.max_epsilon;
         rules.data_set = self.data_set.as_deref().map(Name::new).transpose()?;
         rules.allow_reuse = self.allow_reuse;
         rules.seen_alone = self.seen_alone;
-        rules.require_sealed = self.require_sealed;
-        rules.max_sealed_trainings = self.max_sealed_trainings;
         rules.max_queries = self.max_queries;
-        rules.require_verified = self.require_verified;
         rules.require_cosigned = self.cosigned == "required";
-        rules.sealed_until_decided = self.sealed_until_decided;
         rules.auto_join = self.auto_join;
-        rules.vector_kinds = self.allowed.list_kinds();
         rules.schema = self.schema.as_deref().map(SchemaDocument::read).transpose()?.map(Arc::new);
         Ok(rules.under(self.decision.clone())?)
     }
@@ -509,7 +471,8 @@ async fn connect_and_work(args: &mut Participation) -> anyhow::Result<Name> {
     args.decision = Decision::peek(&args.store).await?;
     // Before the first request, so that nobody sees how long the table takes to read.
     let fault = if args.keep_running { None } else { args.find_table_fault().await? };
-    if let Some(fault) = fault.as_ref().filter(|_| args.auto_join || args.check) {
+    let is_final = |fault: &&TableFault| args.auto_join || args.check && fault.binds_every_job();
+    if let Some(fault) = fault.as_ref().filter(is_final) {
         bail!("{}", fault.text);
     }
     let faults = if args.check { args.find_export_faults().await? } else { Vec::new() };
@@ -534,8 +497,15 @@ async fn do_jobs(
         (None, Some(title)) => auto_join::wait_for_title(party, title).await?,
         (None, None) => return auto_join::run(party, args).await,
     };
+    let fault = match fault {
+        Some(fault) => fault.binds(party, job).await?.then_some(fault),
+        None => None,
+    };
     if args.check {
-        let findings = check(party, job, args.source()?).await?;
+        if let Some(fault) = fault {
+            bail!(fault.text);
+        }
+        let findings = check(party, job, args).await?;
         // With --job, released versions only warn.
         return if args.job_title.is_some() { judge_findings(findings, faults) } else { Ok(()) };
     }
@@ -544,10 +514,12 @@ async fn do_jobs(
         decline_job(party, job).await;
         bail!(fault.text);
     }
-    let data = party
-        .bring_input(job.into(), args.source()?)
-        .await
-        .map_err(|error| explain_late(error, job))?;
+    let data = match party.bring_input(job.into(), args.source()?).await {
+        Ok(data) => data,
+        Err(error) => {
+            return Err(explain_late(consent::ask_owner(party, &args.store, error).await, job));
+        }
+    };
     match work(party, job, data, args).await.map_err(|error| explain_late(error, job))? {
         JobOutcome::Done => Ok(()),
         outcome => Err(PartyError::Ended(outcome).into()),
@@ -580,10 +552,6 @@ async fn connect(args: &Participation) -> anyhow::Result<Party> {
     config.noise_seed = args.insecure_noise_seed.map(|seed| seed.0);
     config.replayable = args.insecure_replay.is_some();
     config.patience = Duration::from_secs(args.retry_timeout);
-    if args.sealed_until_decided && args.decision.is_none() {
-        let text = "the store has no decision yet; store one with `quorate party decide`";
-        tell(MessageLevel::Note, text);
-    }
     // `quorate train` groups the warnings of its parties by their kinds.
     let remarks = is_json().then_some::<fn(&Remark)>(tell_parent);
     let settings = PartySettings { services: config, store: how, rules: args.rules()?, remarks };
@@ -591,9 +559,14 @@ async fn connect(args: &Participation) -> anyhow::Result<Party> {
 }
 
 /// Shows what of the party's data does not fit a job. The other parties do not notice.
-async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<Vec<TableFinding>> {
+async fn check(
+    party: &Party,
+    job: Hex32,
+    args: &Participation,
+) -> anyhow::Result<Vec<TableFinding>> {
     let manifest = party.manifest(job.into()).await?;
-    party.may_join(&manifest).await?;
+    eprintln!("protection: {}", manifest.describe_protection());
+    consent::require_admission(party, &args.store, &manifest).await?;
     party.warn_of_leaks(&manifest);
     if manifest.is_sealed() {
         let authorities = manifest.authorities.iter().map(|key| &key.name);
@@ -606,7 +579,7 @@ async fn check(party: &Party, job: Hex32, source: DataSource) -> anyhow::Result<
     if quorate_protocols::fedv::spec(&manifest).is_ok_and(|spec| spec.holder != *party.name()) {
         eprintln!("note: {NEEDS_CONSENT}");
     }
-    let findings = inspect_table(party, &manifest, source).await?;
+    let findings = inspect_table(party, &manifest, args.source()?).await?;
     findings.iter().for_each(|finding| party.report(&finding.to_event()));
     if findings.is_empty() {
         say!("the data fit the job {}", quote(&manifest.title));
@@ -710,14 +683,14 @@ async fn until_end(
                 erase_rows(party, job, &finished.outcome, !network.scores.is_empty(), args).await?;
             }
         }
-        JobEnd::Forest(ForestEnd { outcome, model, lines, .. }) => {
+        JobEnd::Forest(ForestEnd { outcome, model, lines, answer, .. }) => {
             if let Some(file) = &args.scores {
-                write(file, PaymentScore::to_csv(&lines, "score")?)?;
+                write(file, PaymentScore::to_csv(&lines, answer.name_column())?)?;
             }
             if let Some((file, model)) = args.model.as_ref().zip(model) {
                 keep_result(party, job, &outcome, file, model.to_json().to_string().as_bytes())?;
             }
-            let has_scores = lines.iter().any(|line| line.score.is_some());
+            let has_scores = lines.iter().any(|line| line.answer().is_some());
             erase_rows(party, job, &outcome, has_scores, args).await?;
             let only_scores = party.workload(job.into()).await?.max_rows() == 0;
             if only_scores && !has_scores && outcome == Outcome::Done {
@@ -884,15 +857,15 @@ fn write(file: &Path, text: impl AsRef<[u8]>) -> anyhow::Result<()> {
     replace_file(file, text.as_ref()).with_context(|| format!("cannot write {}", file.display()))
 }
 
-/// The scores of payments as CSV: the row of the network's file, from 1, the probability that it is
-/// anomalous, and the payment's id.
+/// The answers of payments as CSV: the row of the network's file, from 1, its alert or score, its id,
+/// and the network's own score.
 fn payment_scores(finished: &NetworkFinished, ids: &[String]) -> anyhow::Result<String> {
-    let mut lines = CsvLines::new(["row", "score", "message_id"].into_iter())?;
-    let mut scores = finished.scores.clone();
-    scores.sort_by_key(|(row, _)| *row);
-    for (row, score) in &scores {
+    let header = ["row", finished.answer.name_column(), "message_id", "alone"];
+    let mut lines = CsvLines::new(header.into_iter())?;
+    for ((row, answer), alone) in finished.scores.iter().zip(&finished.alone) {
         let id = ids.get(*row).cloned().unwrap_or_default();
-        lines.add([(row + 1).to_string(), score.to_string(), id].into_iter())?;
+        lines
+            .add([(row + 1).to_string(), answer.to_string(), id, alone.to_string()].into_iter())?;
     }
     lines.text()
 }
@@ -945,17 +918,12 @@ mod tests {
             |line: &str| PartyCommandLine::try_parse_from(line.split(' ')).map(|line| line.args);
         let whole = "party --name p --authority http://a --store s --data d.csv --auto-join";
         let seed = "ab".repeat(32);
-        let args = parse(&format!(
-            "{whole} --max-epsilon 1.5 --data-set books --insecure-noise-seed {seed}"
-        ));
+        let args = parse(&format!("{whole} --data-set books --insecure-noise-seed {seed}"));
         let PartyArgs { action: None, part: Some(part), .. } = args.unwrap() else {
             panic!("not a party that takes part")
         };
-        assert_eq!((part.max_epsilon, part.data_set.as_deref()), (Some(1.5), Some("books")));
+        assert_eq!(part.data_set.as_deref(), Some("books"));
         assert_eq!(part.insecure_noise_seed, Some(Hex32([0xab; 32])));
-        assert!(!part.require_privacy);
-        let args = parse(&format!("{whole} --require-privacy")).unwrap();
-        assert!(args.part.is_some_and(|part| part.require_privacy));
         let args = parse("party budget --store s --delta 1e-5 --json").unwrap();
         assert!(matches!(
             args.action,
@@ -966,6 +934,7 @@ mod tests {
             "party --name p",
             &whole.replace(" --store s", ""),
             &format!("{whole} budget --store s"),
+            &format!("{whole} --max-epsilon 4"),
             "party budget",
             "party budget --store s --data-set books",
         ] {

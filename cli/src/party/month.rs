@@ -135,7 +135,6 @@ impl MonthArgs {
             party.job.is_none() && !party.auto_join,
             "a month finds its job by --title; remove job and auto-join from its settings"
         );
-        party.require_sealed = true;
         party.data = self.month.clone().into();
         party.data_set = Some(self.month.clone());
         party.job_title = Some(self.title().to_owned());
@@ -210,6 +209,7 @@ async fn run_month(
             "the job {last:?} has replaced {title:?}; give that as --title. A changed export needs a job with a new title"
         );
     }
+    require_monthly_budgets(&party)?;
     let mut fault = party.find_table_fault().await?;
     // The month's own findings describe such a column better, so they come first.
     let last_fault = fault.take_if(|own| own.cause == TableFault::OTHER_NUMBERS);
@@ -250,6 +250,18 @@ async fn run_month(
     };
     folder.accept(title, &record, chosen)?;
     announce(args, title);
+    Ok(())
+}
+
+/// Fails unless each month has its own budget. Otherwise the first month would spend that of all later ones.
+fn require_monthly_budgets(party: &Participation) -> anyhow::Result<()> {
+    let rules = party.rules()?;
+    ensure!(
+        rules.allows_any_job() || rules.decision().is_some_and(|own| own.months.is_some()),
+        "all rows of this store share one budget, which the first month would spend. Nothing was charged. Give each month \
+         its own with `quorate party decide --store {} --schema {SCHEMA} --date COLUMN`, where COLUMN dates each row",
+        party.store.display()
+    );
     Ok(())
 }
 
@@ -428,7 +440,7 @@ async fn refuse_old_rows(
     settings: &Participation,
 ) -> anyhow::Result<()> {
     let manifest = party.manifest(job.into()).await?;
-    party.may_join(&manifest).await?;
+    consent::require_admission(party, &settings.store, &manifest).await?;
     for finding in inspect_table(party, &manifest, settings.source()?).await? {
         if let TableFinding::Remark(remark) = &finding {
             super::reject_old_rows(remark)?;
@@ -471,7 +483,6 @@ mod tests {
     #[test]
     fn the_month_names_the_data_and_the_job() {
         let party = configure("--retry-timeout=5").unwrap();
-        assert!(party.require_sealed);
         assert_eq!(party.data, Path::new("2026-06"));
         assert_eq!(party.data_set.as_deref(), Some("2026-06"));
         assert_eq!(party.job_title.as_deref(), Some("2026-06"));

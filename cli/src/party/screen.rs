@@ -48,6 +48,9 @@ pub(super) struct ApprovalRequest {
     kind: WorkloadKind,
     /// The party that is asked.
     party: Name,
+    /// Its protection, and what that reveals.
+    #[serde(default)]
+    protection: String,
     /// What the sums of the job tell.
     opens: String,
     /// Whom a sealed job relies on; empty for other jobs.
@@ -95,6 +98,7 @@ impl ApprovalRequest {
             title: manifest.title.clone(),
             kind: status.workload,
             party: party.clone(),
+            protection: manifest.describe_protection(),
             opens: manifest.workload.tells(),
             trust: trust.unwrap_or_default(),
             noise,
@@ -123,6 +127,7 @@ impl ApprovalRequest {
                 let _ = writeln!(text, "  {what:8} {}", visible(line));
             }
         };
+        line("protects", &self.protection);
         line("opens", &self.opens);
         line("trust", &self.trust);
         let mut columns = asked_columns(&self.workload, &self.party, whole);

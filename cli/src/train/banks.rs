@@ -127,7 +127,7 @@ pub(super) async fn prepare(
     }
     let bank_schemas = match &args.target {
         Some(target) if args.schema.is_empty() => {
-            infer_schemas(args, target, &banks, workspace).await?
+            infer_schemas(args, target, &mut banks, workspace).await?
         }
         _ => check_given_schemas(args)?,
     };
@@ -213,18 +213,29 @@ fn check_given_schemas(args: &TrainArgs) -> anyhow::Result<Vec<PathBuf>> {
 async fn infer_schemas(
     args: &TrainArgs,
     target: &str,
-    banks: &[Bank],
+    banks: &mut [Bank],
     workspace: &Workspace,
 ) -> anyhow::Result<Vec<PathBuf>> {
     let (mut files, mut remarks) = (Vec::new(), Vec::new());
-    for bank in banks {
+    // These jobs show single rows anyway.
+    let exact = args.training.sealed || args.training.exact;
+    for bank in &mut *banks {
         let (file, options) = (bank.data.clone(), args.table.parsed.options());
         let (target, columns) = (target.to_owned(), args.columns.clone());
         // Large files take their time, and a signal must not wait for it.
-        let inferred = compute(move || schema::infer(&file, options, Some(&target), &[], &columns));
-        let InferredSchema { schema, warnings, mut omissions, mut notes } =
-            inferred.await?.map_err(|error| name_table(bank, &format!("{error:#}")))?;
-        files.push(workspace.write(&format!("{}.toml", bank.name), &schema.text(&[]))?);
+        let inferred =
+            compute(move || schema::infer(&file, options, Some(&target), &[], &columns, exact));
+        let InferredSchema {
+            schema,
+            warnings,
+            mut omissions,
+            mut notes,
+            has_repeating_identifier,
+            ..
+        } = inferred.await?.map_err(|error| name_table(bank, &format!("{error:#}")))?;
+        let file = workspace.write(&format!("{}.toml", bank.name), &schema.text(&[]))?;
+        bank.schema = has_repeating_identifier.then(|| file.clone());
+        files.push(file);
         // That note is about the schema file, which the user does not see.
         notes.retain(|note| note.kind != RemarkKind::PositiveClass);
         // Nearly every export has these two.

@@ -158,6 +158,8 @@ struct TrainingSummary {
     by_row: Vec<Option<f64>>,
     /// In a payments job, how well each bank's table matches the payments.
     matches: BTreeMap<String, AccountMatches>,
+    /// In a payments job, what a deployment's alerts would find.
+    alerts: Option<payments::AlertFigures>,
 }
 
 impl TrainingSummary {
@@ -171,7 +173,7 @@ impl TrainingSummary {
             },
             OtherModel {
                 heading: "AP sealed",
-                name: "sealed trees, which have no epsilon",
+                name: "--sealed, which has no epsilon and lets a member rebuild frauds",
                 precisions: &self.noiseless,
             },
         ];
@@ -191,10 +193,10 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
             || args.payments
             || !args.identifiers.is_empty()
             || args.training.has_threshold_key()
-            || args.training.epsilon.is_some()
+            || args.training.has_noise()
             || args.training.model.as_deref().is_some_and(|model| model != "boost"),
-        "boosted trees need three banks, because each of two could subtract its own sums and learn the other's; add a third \
-         table, or --model logistic. A single table is split among three simulated banks"
+        "sealed and exact trees need three banks, because each of two could subtract its own sums and learn the other's; add a \
+         third table, or train private ones. A single table is split among three simulated banks"
     );
     tell(MessageLevel::Note, NO_PROTECTION);
     let stopped = listen_for_stop()?;
@@ -256,6 +258,7 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
         }
         if args.payments {
             result["accounts_matched"] = json!(summary.matches);
+            result["alerts"] = json!(summary.alerts);
         }
         say!("{result}");
         return Ok(());
@@ -270,6 +273,9 @@ pub(super) async fn run(args: TrainArgs) -> anyhow::Result<()> {
             tell_plain(
                 "`alone` is this kind of model on one bank's rows; its own boosted trees may do better.",
             );
+        }
+        if let Some(alerts) = &summary.alerts {
+            tell_plain(alerts.describe());
         }
         table.notes.iter().chain([&table.verdict]).for_each(tell_plain);
     }

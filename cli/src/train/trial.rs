@@ -7,7 +7,7 @@ use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{Reading, TableOrigin};
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Protection};
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
 use super::banks::{Bank, name_table, tell_remarks};
@@ -62,7 +62,10 @@ pub(super) async fn prepare(
     if let Some(why) = rarer.and_then(|rarer| job.doubt_cases(rarer as f64)) {
         tell(
             MessageLevel::Warning,
-            format_args!("{why}; use more months or banks, or omit --epsilon"),
+            format_args!(
+                "{why}; use more months or banks. The table below also shows {}",
+                Protection::Sealed.advise()
+            ),
         );
     } else if let Some(rarer @ ..FEW_CASES) = rarer {
         let why = "so the model and its figures are mostly chance; use more months or banks";

@@ -48,7 +48,7 @@ fn infer_schemas(args: &TrainArgs, banks: &[Bank], target: &str) -> anyhow::Resu
         let flags = args.columns.narrow(|name| header.position(name).is_ok(), at == holder);
         let target = (at == holder).then_some(target);
         let InferredSchema { schema, warnings, omissions, .. } =
-            schema::infer(&bank.data, options.clone(), target, &args.identifiers, &flags)
+            schema::infer(&bank.data, options.clone(), target, &args.identifiers, &flags, false)
                 .map_err(|error| name_table(bank, &format!("{error:#}")))?;
         texts.push(schema.text(&[]));
         remarks.push([warnings, omissions].concat());

@@ -98,6 +98,10 @@ pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
         PartyError::Refused(Rejection { code, .. }) => {
             of_refusal(py, code.as_str(), error.to_string())
         }
+        PartyError::NoConsent { .. } => {
+            let text = format!("{error}. In Python: party.approve(job), or party.decide(...)");
+            coded::<Refused>(py, "NO_CONSENT", text)
+        }
         PartyError::Repeated { round, before } => {
             let text = format!(
                 "these values were given to job {before} already, and the other parties do not repeat theirs: whoever \

@@ -53,9 +53,8 @@ mod _core {
     use super::shards::{answer_request, check_sharded, decrypt_file, encrypt_file};
     #[pymodule_export]
     use super::specs::{
-        audit, comparison, continuation, declare_customer, declare_weight, default_quorum, drift,
-        evaluation, finding, foresee_job, infer, job_ranges, job_schema, join, read_job, threshold,
-        training, vertical_table, workloads,
+        audit, comparison, continuation, default_quorum, drift, evaluation, foresee_job, infer,
+        job_ranges, job_schema, join, read_job, threshold, training, vertical_table, workloads,
     };
     #[pymodule_export]
     use super::waiting::stop_threads;

@@ -12,7 +12,7 @@ use quorate_client::internal::{
     find_table_fault, load_store_key, pin_job_schema, run_to_end,
 };
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::party::{DataSource, PartyConfig, PartyError};
+use quorate_client::party::{DataSource, PartyConfig, PartyError, QueryAnswer};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::store::StoreOptions;
 use quorate_client::table::TableOrigin;
@@ -39,11 +39,6 @@ struct ConnectionSettings {
     authorities: Vec<String>,
     min_k: u32,
     min_colluders: u32,
-    require_privacy: bool,
-    require_sealed: bool,
-    max_sealed_trainings: Option<u32>,
-    require_verified: bool,
-    max_epsilon: Option<f64>,
     data_set: Option<String>,
     allow_repeats: bool,
     seen_alone: bool,
@@ -84,15 +79,10 @@ impl ConnectionSettings {
         let mut rules = OwnerRules::default();
         rules.minima.k_min = self.min_k;
         rules.minima.colluders = self.min_colluders;
-        rules.minima.require_noise = self.require_privacy;
-        rules.max_epsilon = self.max_epsilon;
         rules.data_set = self.data_set.as_deref().map(Name::new).transpose()?;
         rules.allow_reuse = self.allow_repeats;
         rules.seen_alone = self.seen_alone;
-        rules.require_sealed = self.require_sealed;
-        rules.max_sealed_trainings = self.max_sealed_trainings;
         rules.max_queries = self.max_queries;
-        rules.require_verified = self.require_verified;
         rules.require_cosigned = self.require_cosigned;
         config.patience = Duration::try_from_secs_f64(self.patience).map_err(|_| {
             PartyError::Config("the retry timeout must be a number of seconds".to_owned())
@@ -150,6 +140,22 @@ impl PyParty {
     #[getter]
     fn name(&self) -> &str {
         self.party.name().as_str()
+    }
+
+    /// Applies a change of the store's policy, given as JSON, and returns the policy in words.
+    fn decide(&self, py: Python<'_>, change: &str) -> PyResult<String> {
+        let change = serde_json::from_str(change).map_err(|error| misused(py, error))?;
+        let decided = self.waits.wait(py, self.party.decide(&change))?;
+        decided.map_err(|error| misused(py, format!("{error:#}")))
+    }
+
+    /// Consents to one job, and returns what it reveals.
+    fn approve(&self, py: Python<'_>, job: &str) -> PyResult<String> {
+        let job = Self::job(py, job)?;
+        let manifest = self.waits.wait(py, self.party.manifest(job.into()))?;
+        let manifest = manifest.map_err(|error| of_party(py, &error))?;
+        self.party.approve(job.into())?;
+        Ok(manifest.describe_protection())
     }
 
     /// What is known of a job, as JSON.
@@ -224,18 +230,29 @@ impl PyParty {
     }
 
     /// Opens a scorer for the payments model of a training.
-    #[pyo3(signature = (job, token=None, schema=None))]
+    #[pyo3(signature = (job, token=None, schema=None, alert_at=None, exact=false))]
     fn scorer(
         &self,
         py: Python<'_>,
         job: &str,
         token: Option<&str>,
         schema: Option<PathBuf>,
+        alert_at: Option<f64>,
+        exact: bool,
     ) -> PyResult<PyPaymentScorer> {
+        let answer = match (alert_at, exact) {
+            (None, false) => QueryAnswer::default(),
+            (Some(threshold), false) => QueryAnswer::AlertAt(threshold),
+            (None, true) => QueryAnswer::Score,
+            (Some(_), true) => {
+                let why = "an exact scorer has no threshold; remove exact to get alerts";
+                return Err(misused(py, why));
+            }
+        };
         let job = Self::job(py, job)?;
         let schema = crate::scoring::read_schema(py, schema)?;
         let schema = schema.to_payments().map_err(|error| misused(py, error))?;
-        let scorer = self.waits.wait(py, self.party.scorer(job.into(), token))?;
+        let scorer = self.waits.wait(py, self.party.scorer_with(job.into(), token, answer))?;
         let scorer = scorer.map_err(|error| of_party(py, &error))?;
         Ok(PyPaymentScorer::new(scorer, schema, self.waits.clone()))
     }
@@ -269,7 +286,9 @@ impl PyParty {
                 source.own = own.file.own();
                 source.options = own.declare_formats(source.options);
             }
-            if let Some(fault) = find_table_fault(source.clone(), &rules).await? {
+            if let Some(fault) = find_table_fault(source.clone(), &rules).await?
+                && fault.binds(&self.party, job).await?
+            {
                 decline_job(&self.party, job).await;
                 return Err(PartyError::from(Rejection::new(Code::DataUnfit, fault.text)).into());
             }
@@ -340,7 +359,9 @@ async fn take_part(
                 scored.collect::<Vec<(usize, f64, String)>>()
             });
             party.erase_rows(job.into(), &finished.outcome).await?;
-            json!({ "scores": scores })
+            let alone = network.map(|network| &network.alone);
+            let column = network.map(|network| network.answer.name_column());
+            json!({ "scores": scores, "alone": alone, "column": column })
         }
     };
     Ok(left)

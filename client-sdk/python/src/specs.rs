@@ -2,10 +2,12 @@
 
 use pyo3::prelude::*;
 use quorate_client::api::{JobSpec, KeyCatalog};
-use quorate_client::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
+use quorate_client::internal::OmittedColumn;
+use quorate_client::internal::{
+    VerticalMember, VerticalRequest, choose_quorum, plan_vertical, use_clipped_steps,
+};
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
-use quorate_client::learn::data::{Hints, LeftOut};
 use quorate_client::learn::evaluate::drift::compare;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
@@ -13,7 +15,9 @@ use quorate_client::learn::learner::{STATISTICS, TrainingRequest, USUAL};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::threshold::AlertChoice;
-use quorate_client::schema_file::{PartySchema, SchemaCheck, SchemaDocument};
+use quorate_client::schema_file::{
+    InferredFile, PartySchema, SchemaCheck, SchemaDocument, SchemaRequest,
+};
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Schema, WORKLOAD_TABLES};
@@ -38,75 +42,17 @@ pub(crate) fn workloads() -> String {
     all.collect::<serde_json::Value>().to_string()
 }
 
-/// The text of a table's schema file, and notes for its owner, as JSON.
+/// Returns the text of a table's schema file, and notes for its owner. The result and the `request` are JSON.
 #[pyfunction]
-#[pyo3(signature = (frame, target, identifiers, categorical, ignored, kept=Vec::new(), numeric=Vec::new()))]
-#[expect(clippy::too_many_arguments, reason = "Python passes each list")]
-pub(crate) fn infer(
-    py: Python<'_>,
-    frame: &Frame,
-    target: Option<String>,
-    identifiers: Vec<String>,
-    categorical: Vec<String>,
-    ignored: Vec<String>,
-    kept: Vec<String>,
-    numeric: Vec<String>,
-) -> PyResult<String> {
+pub(crate) fn infer(py: Python<'_>, frame: &Frame, request: &str) -> PyResult<String> {
+    let request: SchemaRequest =
+        serde_json::from_str(request).map_err(|error| misused(py, error))?;
     let origin = TableOrigin::from(frame);
-    let found = py.detach(|| {
-        let hints = Hints { categorical, ignored };
-        let options = PartySchema::prepare_reading(
-            ReadOptions::default(),
-            target.as_deref(),
-            &identifiers,
-            &hints,
-        );
-        let mut table = origin.read(&options)?;
-        table.declare_numeric(&numeric, &hints.categorical)?;
-        let found = SchemaDocument::infer(&table, target.as_deref(), &identifiers, &hints, &kept);
-        found.map(|(schema, left_out, notes)| (schema, left_out, [table.notes(), &notes].concat()))
-    });
-    let (schema, left_out, mut notes) = found.map_err(|error| misused(py, error))?;
-    let left = left_out
-        .into_iter()
-        .map(|LeftOut { column, why }| format!("column {column} is left out: {why}"));
-    notes.extend(left);
-    Ok(json!({ "text": schema.text(&[]), "notes": notes }).to_string())
-}
-
-/// Returns the text of a schema file, given as JSON, with another class to find.
-#[pyfunction]
-pub(crate) fn finding(py: Python<'_>, file: &str, positive: &str) -> PyResult<String> {
-    let mut own: SchemaDocument = serde_json::from_str(file).map_err(|error| misused(py, error))?;
-    own.file = own.file.finding(positive).map_err(|error| misused(py, error))?;
-    Ok(own.text(&[]))
-}
-
-/// Returns the text of a schema file, given as JSON, with a column of the frame as its weight.
-#[pyfunction]
-pub(crate) fn declare_weight(
-    py: Python<'_>,
-    file: &str,
-    frame: &Frame,
-    name: &str,
-) -> PyResult<String> {
-    let mut own: SchemaDocument = serde_json::from_str(file).map_err(|error| misused(py, error))?;
-    let origin = TableOrigin::from(frame);
-    let declared = py.detach(|| own.declare_weight(&origin.read(&ReadOptions::default())?, name));
-    declared.map_err(|error| misused(py, error))?;
-    Ok(own.text(&[]))
-}
-
-/// Returns the text of a schema file, given as JSON with its key `customer`, if no key of the frame contradicts it.
-#[pyfunction]
-pub(crate) fn declare_customer(py: Python<'_>, file: &str, frame: &Frame) -> PyResult<String> {
-    let own: SchemaDocument = serde_json::from_str(file).map_err(|error| misused(py, error))?;
-    let origin = TableOrigin::from(frame);
-    let options = own.declare_columns(ReadOptions::default());
-    let checked = py.detach(|| own.check_customers(&origin.read(&options)?));
-    let remedy = "In Python: placeholders=[KEY], or large_customers=True";
-    checked.map_err(|error| misused(py, format!("{error}. {remedy}")))?;
-    Ok(own.text(&[]))
+    let inferred = py.detach(|| request.infer(&origin, ReadOptions::default()));
+    let InferredFile { document, report, .. } = inferred.map_err(|error| misused(py, error))?;
+    let omissions = report.omitted.iter().map(OmittedColumn::to_remark);
+    let notes = Vec::from_iter(report.remarks.into_iter().chain(omissions).map(|own| own.text));
+    Ok(json!({ "text": document.text(&[]), "notes": notes }).to_string())
 }
 
 /// One schema of several, by the names of their parties; or how they contradict each other. All as JSON.
@@ -177,7 +123,7 @@ pub(crate) fn read_job(py: Python<'_>, text: &str) -> PyResult<(String, Option<S
     Ok((job, note.map(|note| note.to_string())))
 }
 
-/// Checks a request before it is sent, and returns a note if its trees will be exact.
+/// Checks a request before it is sent.
 ///
 /// `count_authorities` asks the aggregator.
 #[pyfunction]
@@ -185,22 +131,23 @@ pub(crate) fn foresee_job(
     py: Python<'_>,
     request: &str,
     count_authorities: &Bound<'_, PyAny>,
-) -> PyResult<Option<String>> {
+) -> PyResult<()> {
     // The aggregator reports the fault.
-    let Ok(spec) = serde_json::from_str::<JobSpec>(request) else { return Ok(None) };
+    let Ok(spec) = serde_json::from_str::<JobSpec>(request) else { return Ok(()) };
     warn(py, spec.warn_of_merged_levels())?;
     let authorities = if spec.has_trees() { count_authorities.call0()?.extract()? } else { 1 };
-    let job = spec.resolve(authorities).map_err(|rejection| of_party(py, &rejection.into()))?;
-    Ok(job.warn_of_exact_trees())
+    spec.resolve(authorities).map(drop).map_err(|rejection| of_party(py, &rejection.into()))
 }
 
 /// The job that flags make of this schema and model, as JSON.
 #[pyfunction]
+#[pyo3(signature = (schema, model, parties, has_noise=false))]
 pub(crate) fn training(
     py: Python<'_>,
     schema: &str,
     model: &str,
     parties: u32,
+    has_noise: bool,
 ) -> PyResult<String> {
     let schema: Schema = serde_json::from_str(schema).map_err(|error| misused(py, error))?;
     let title = format!("predict {}", schema.target);
@@ -211,7 +158,10 @@ pub(crate) fn training(
         ));
     };
     let request = TrainingRequest { parties, of_all: true, rounds: None, by: Vec::new() };
-    let workload = (preset.workload)(schema, &request);
+    let mut workload = (preset.workload)(schema, &request);
+    if has_noise {
+        use_clipped_steps(&mut workload, None);
+    }
     let spec = JobSpec { quorum: parties, ..JobSpec::of_workload(&title, parties, workload) };
     serde_json::to_string(&spec).map_err(|error| misused(py, error))
 }

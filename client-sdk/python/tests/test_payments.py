@@ -50,6 +50,7 @@ def test_two_calls_score_later_payments_with_the_current_flags(tmp_path):
     new = make_payments([7, 8, 9, 10]).assign(sender_bank=["alpha", "beta", "gamma", "delta"])
     scores = quorate.PaymentsModel.read(tmp_path / "model.json").scores(new, make_accounts([8]))
     assert list(scores.values[:3].round()) == [0, 1, 0] and np.isnan(scores.values[3])
+    assert scores.alerts.tolist() == [1]
     assert scores.ids == ["m0", "m1", "m2", "m3"]
     assert scores.notes[:3] == [""] * 3 and "is not a bank of the job" in scores.notes[3]
 
@@ -121,6 +122,11 @@ def test_a_scorer_gives_single_payments_the_lines_of_a_file(tmp_path):
                         scorer.score(cents.assign(ordering_account=f"A{payer}"), timeout=0)
             with pytest.raises(quorate.Error, match="the scorer is closed"):
                 scorer.score(new)
+            with kept.scorer(token, exact=True) as scorer:
+                exact = scorer.score(new, timeout=600)
+    assert file.values[[0, 1]].tolist() == [1, 0] and 0 < exact.values[1] < 0.2
+    assert sorted(file.alerts) == np.flatnonzero(exact.values >= 0.2).tolist()
+    assert not exact.alerts.size
     assert np.isnan(file.values).tolist() == [False, False, True, False, False]
     said = (tmp_path / "alpha.log").read_text()
-    assert said.count("can read the severity") == 1 and "quorate-tfhe" in said
+    assert said.count("only an alert") == said.count("this job returns scores") == 1

@@ -25,6 +25,9 @@ pub const AUTHORITIES: usize = 2;
 
 const AGGREGATOR: &str = "aggregator";
 
+/// The flags of an authority whose jobs may spend any epsilon.
+const NO_BUDGET: [&str; 3] = ["--max-epsilon", "inf", "--any-data-set"];
+
 /// Tenant of deployments on loopback.
 const TENANT: &str = "demo";
 
@@ -122,7 +125,8 @@ impl Fleet {
         folder: &Path,
         authorities: usize,
     ) -> anyhow::Result<Self> {
-        let authorities = Self::start_authorities(program, folder, authorities, None, &[]).await?;
+        let authorities =
+            Self::start_authorities(program, folder, authorities, None, &NO_BUDGET).await?;
         let store = locate_store(folder, AGGREGATOR);
         let invitations = invite(program, folder, &authorities, "--aggregator")?;
         run_on_store(program, &["join"], &store, &invitations)?;
@@ -199,15 +203,12 @@ impl Fleet {
             args.extend(words(&["--authority", &authority.url()?]));
         }
         let log = own_folder(&self.folder, name, &mut args)?;
+        let store = locate_store(&self.folder, name);
+        run_on_store(&self.program, &["party", "decide", "--insecure-any-job"], &store, "")?;
         if let Some(own) = &self.credentials {
             let invitations =
                 invite(&self.program, &self.folder, &self.authorities, name)? + &own.invitation;
-            run_on_store(
-                &self.program,
-                &["join"],
-                &locate_store(&self.folder, name),
-                &invitations,
-            )?;
+            run_on_store(&self.program, &["join"], &store, &invitations)?;
         }
         self.banks.push(ServiceProcess::connecting(&self.program, name, args, log));
         Ok(())

@@ -33,12 +33,8 @@ pub struct PartyConfig {
     /// # Security
     /// Two such sums, of members that differ in this party, give its plaintext by subtraction.
     pub allow_repeated_plaintexts: bool,
-    /// The most epsilon that all jobs together may spend on this party's data set, at a delta of at most 10^-6. The store remembers
-    /// it for later runs. In this run, it implies [`AcceptanceMinimums::require_noise`]. Without it, a party that
-    /// requires noise refuses jobs that [hide no records](quorate_protocols::job::Manifest::hides_records).
-    pub max_epsilon: Option<f64>,
-    /// The account that is charged, when the store serves several data sets; one account for all
-    /// jobs when absent, whatever data set they name.
+    /// The name of the party's data, such as a month. The differencing guard compares only tables of one data set, and jobs
+    /// over vectors or payments pay from its budget.
     pub data_set: Option<Name>,
     /// Draws this party's noise from a seed instead of the system's randomness, so that another
     /// process can repeat the sums. Demonstrations and tests only.
@@ -77,7 +73,6 @@ impl PartyConfig {
             store: store.into(),
             minima: AcceptanceMinimums::default(),
             allow_repeated_plaintexts: false,
-            max_epsilon: None,
             data_set: None,
             noise_seed: None,
             replayable: false,

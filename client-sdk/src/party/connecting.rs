@@ -18,9 +18,8 @@ use super::running_jobs::RunningJobs;
 use super::state::{Compiled, Party, PartyCore, PartyCosigner};
 use super::tag_keys::TagKeys;
 use super::trusted::{Trusted, TrustedAuthorities};
-use crate::accountant::Accountant;
 use crate::address::service_address;
-use crate::decision::Decision;
+use crate::decision::{Decision, upgrade_policy};
 use crate::invitations::KnownService;
 use crate::store::StoreOptions;
 use crate::transport::Transport;
@@ -76,11 +75,6 @@ impl PartySettings {
         if config.authorities.is_empty() {
             return Err(PartyError::Config("name at least one authority".to_owned()));
         }
-        if rules.max_epsilon.is_some_and(|epsilon| !(epsilon.is_finite() && epsilon >= 0.0)) {
-            return Err(PartyError::Config(
-                "max_epsilon must be a number of at least 0".to_owned(),
-            ));
-        }
         let data_set = rules.data_set()?;
         if config.noise_seed.is_some() {
             tracing::warn!(
@@ -105,9 +99,10 @@ impl PartySettings {
         }
         let moved = follow_moves(&store, core::slice::from_ref(&aggregator_url)).await?;
         let aggregator_url = moved.into_iter().next().unwrap_or(aggregator_url);
+        upgrade_policy(&store).await?;
         let rules = rules.under(Decision::load(&store).await?)?;
         if rules.decision().is_some() && (config.noise_seed.is_some() || config.replayable) {
-            let why = "the store's decision forbids the insecure flags; remove them";
+            let why = "the store's policy forbids the insecure flags; remove them";
             return Err(PartyError::Config(why.to_owned()));
         }
         let events = Arc::new(LogThrottle::new(config.events, remarks));
@@ -144,16 +139,11 @@ impl PartySettings {
         };
         let certificates = keys::all_certificates(&store).await?;
         let (policy, account) = (rules.to_policy(), Some(data_set.clone()));
-        let ledgers = match rules.decision() {
-            // The gate gives each job its budgets, so any other charge fails.
-            Some(_) => Accountant::new(Some(0.0), account),
-            None => {
-                open_accountant(&store, rules.max_epsilon, account, policy.require_noise).await?
-            }
-        };
+        let ledgers = open_accountant(&store, None, account, policy.require_noise).await?;
         let trusted = Trusted::new(authorities, certificates, policy.clone(), contact)?;
         let inner = PartyCore {
             store,
+            folder: config.store,
             http,
             entry: keys::entry(&config.name, &keys),
             name: config.name,
@@ -173,7 +163,8 @@ impl PartySettings {
             replayable: config.replayable,
             events,
             scorer_turn: tokio::sync::Mutex::default(),
-            knows_of_queries: AtomicBool::new(false),
+            knows_of_alerts: AtomicBool::new(false),
+            knows_of_scores: AtomicBool::new(false),
             tag_keys: TagKeys::default(),
             cosigner: PartyCosigner::default(),
             running: RunningJobs::default(),

@@ -81,11 +81,8 @@ impl Contributor {
         job.manifest.check_runnable()?;
         if let Some(terms) = SearchTerms::of(&job.manifest, job.machine.next_round(), model) {
             job.machine.announce(&terms.announce());
-        } else if job.manifest.allows_tags() {
-            if !job.manifest.is_tagged(&fields) {
-                return Err(reject_untagged(fields.round).into());
-            }
-            job.check_rounds_had_tags().await?;
+        } else if job.manifest.allows_tags() && !job.manifest.is_tagged(&fields) {
+            return Err(reject_untagged(fields.round).into());
         }
         let rejection = job.apply(RoundPartyEvent::Open(open.clone()), Batch::new()).await?;
         job.forget_counted(&open.peek()?).await?;

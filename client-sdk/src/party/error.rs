@@ -1,11 +1,12 @@
 //! Why a party stopped.
 
+use quorate_protocols::job::Protection;
 use quorate_protocols::machine::Bug;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 
 use crate::accountant::BudgetError;
-use crate::api::JobOutcome;
+use crate::api::{Hex32, JobOutcome};
 use crate::blob::BlobError;
 use crate::store::StoreError;
 use crate::transport::CallError;
@@ -75,11 +76,20 @@ pub enum PartyError {
         /// The first number that does not fit.
         why: String,
     },
-    /// The job counts rows of two parties exactly, and the owner has not agreed to it.
+    /// The store's policy does not allow the job's protection, and the owner has not approved the job. The party has not left it.
+    #[error("{}", describe_missing_consent(.job, .title, .missing))]
+    NoConsent {
+        /// The job.
+        job: Hex32,
+        /// Its title.
+        title: String,
+        /// The protections that need consent.
+        missing: Vec<Protection>,
+    },
+    /// The job sums the figures of two parties exactly, and the owner has not agreed to it.
     #[error(
-        "job {title:?} counts the rows of two parties exactly. The other party can subtract its own counts from the result \
-         and learn your figures, even single rows. Nothing was sent. Let a third party take part, ask for noise \
-         ([privacy]), or agree to it (--seen-alone)"
+        "job {title:?} can sum the figures of only two parties. The other party can subtract its own from the result and \
+         learn yours, even single rows. Nothing was sent. Ask for a job with a quorum of three, or agree to that (--seen-alone)"
     )]
     SeenAlone {
         /// The job's title.
@@ -87,7 +97,7 @@ pub enum PartyError {
     },
     /// This party's scores in a vertical job would give columns away. The party has not left the job.
     #[error(
-        "{0}. No score was sent, and the job waits for this party until its round times out. To go on, run again with \
+        "{0}. No final score was sent, and the job waits for this party until its round times out. To go on, run again with \
          --seen-alone; to end the job, run `quorate party leave`"
     )]
     RevealingScores(String),
@@ -142,6 +152,22 @@ impl From<BudgetError> for PartyError {
         }
     }
 }
+
+fn describe_missing_consent(job: &Hex32, title: &str, missing: &[Protection]) -> String {
+    let join = |part: fn(&Protection) -> String, separator| {
+        Vec::from_iter(missing.iter().map(part)).join(separator)
+    };
+    let needs_schema = matches!(missing, [Protection::Sealed | Protection::Exact]);
+    format!(
+        "job {title:?} needs your consent to {}: {}. Nothing was sent. To consent to this job, run `quorate party approve \
+         --store DIR {job}`, and to all such jobs, add {} to `quorate party decide --store DIR{}`",
+        join(Protection::to_string, " and "),
+        join(|protection| protection.describe_risk().to_owned(), "; "),
+        join(|protection| protection.flag().to_owned(), " "),
+        if needs_schema { " --schema FILE" } else { "" },
+    )
+}
+
 fn describe_end(outcome: &JobOutcome) -> String {
     match outcome {
         JobOutcome::Done => "is done".to_owned(),

@@ -1,7 +1,6 @@
 //! A job that a party has joined: its state machine and its stored vectors, which all parts of a run share.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
 use quorate_crypto::merkle::Hash;
@@ -37,8 +36,6 @@ pub(super) struct JoinedJob<'a> {
     pub(super) key: Option<Hex32>,
     /// The key with which totals are verified, once a run has fetched it.
     pub(super) tag_key: Option<Arc<TagKey>>,
-    /// Whether an authority has said in this run that the job may go without tags.
-    pub(super) may_lack_tags: AtomicBool,
     /// The table that a job gets whose sums the authorities compare with earlier ones.
     pub(super) given: Option<GivenTable>,
     pub(super) backoff: Backoff,
@@ -73,7 +70,6 @@ impl<'a> JoinedJob<'a> {
             admitted,
             key: machine.job_key().map(|key| key_mark(&key.keying().transcript())),
             tag_key: None,
-            may_lack_tags: AtomicBool::new(false),
             machine,
             given: GivenTable::load(&party.store, &id).await?,
             id,

@@ -26,7 +26,7 @@ impl PartyError {
             Self::SeenAlone { .. } => Some(Code::BelowMinima),
             Self::Repeated { .. } | Self::OtherParties { .. } => Some(Code::LabelReuse),
             // Its owner may still consent.
-            Self::RevealingScores(_) => None,
+            Self::RevealingScores(_) | Self::NoConsent { .. } => None,
             // The aggregator has left it out already.
             Self::LeftOut { .. }
             | Self::Config(_)

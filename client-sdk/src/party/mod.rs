@@ -28,9 +28,8 @@
 //! In a threshold job the store also holds this party's share of the key, from the making of the
 //! key to the end of the job.
 //!
-//! A party keeps account of the privacy budget of its data in its store, whatever the jobs say
-//! about theirs: see [`PartyConfig::max_epsilon`]. A decision that `quorate party decide` has stored
-//! binds every party that opens the store.
+//! The store's policy decides which jobs the party joins, and keeps account of its budget. By default it allows private jobs up
+//! to a total epsilon of 4, and vectors. [`Party::decide`] changes it, and [`Party::approve`] consents to one job.
 
 pub(crate) mod admission;
 mod authorities;
@@ -87,6 +86,7 @@ pub use outcome::{Finished, SumResult};
 pub use payments::scorer::PaymentScorer;
 pub use payments::{NetworkFinished, NetworkTask, PaymentsFinished, PaymentsPart};
 pub use quorate_models::internal::PaymentScore;
+pub use quorate_protocols::pv4fad::QueryAnswer;
 pub(crate) use records::MACHINE;
 pub use rounds::{Mean, Rounds};
 pub use state::{DEFAULT_DATA_SET, Party};

@@ -4,7 +4,7 @@
 //! is absent. With two classes, it also stops if rows with unknown labels outnumber those of the rarer class.
 
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::LabelCheck;
+use quorate_models::internal::{LabelCheck, find_repeating_identifier};
 use quorate_protocols::job::{Manifest, Outcome};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::Workload;
@@ -53,6 +53,22 @@ impl TableFault {
     pub const FORMATS: &str = "formats";
     /// The cause if most of a column has another sign or size than the schema file says.
     pub const OTHER_NUMBERS: &str = "other-numbers";
+    /// The cause if an identifier repeats, and no schema file says whether it names the customers.
+    pub const REPEATING_IDENTIFIER: &str = "repeating-identifier";
+
+    /// Returns whether the fault keeps the party from a job of any kind.
+    #[must_use]
+    pub fn binds_every_job(&self) -> bool {
+        self.cause != Self::REPEATING_IDENTIFIER
+    }
+
+    /// Returns whether the fault keeps the party from this job. Vertical and payments jobs have their own rules for identifiers.
+    ///
+    /// # Errors
+    /// If the job cannot be fetched.
+    pub async fn binds(&self, party: &Party, job: Hex32) -> Result<bool, PartyError> {
+        Ok(self.binds_every_job() || party.workload(job.into()).await?.schema().is_some())
+    }
 }
 
 /// Returns whether a file has a header. One without holds vectors, which have their own reader.
@@ -64,8 +80,15 @@ fn has_header(source: &DataSource) -> bool {
             && columns().is_ok_and(|own| own.header().iter().any(is_name))
 }
 
+/// Returns whether a table holds a network's payments or a bank's accounts, in which identifiers repeat by design.
+fn is_payments_file(table: &Table) -> bool {
+    let has_columns = |names: &[&str]| names.iter().all(|name| table.position(name).is_ok());
+    has_columns(&["sender_bank", "receiver_bank", "ordering_account", "beneficiary_account"])
+        || has_columns(&["account", "name", "flag"])
+}
+
 /// Returns why the party must join no job, by its owner's `rules` alone: the table lacks a format or
-/// an encoding, over a tenth of the rows are of other months, nearly all labels are positive, or many are unknown.
+/// an encoding, an identifier repeats without a schema file, over a tenth of the rows are of other months, nearly all labels are positive, or many are unknown.
 ///
 /// # Errors
 /// When the rules contradict the decision. A job reports a table that cannot be read.
@@ -87,6 +110,17 @@ pub async fn find_table_fault(
                 cause: TableFault::FORMATS,
                 text: format!("{error}. Nothing was sent"),
             });
+        }
+        if schema.is_none()
+            && !is_payments_file(&table)
+            && let Some(found) = find_repeating_identifier(&table, &[])
+        {
+            let text = format!(
+                "{found}. Nothing was sent. Pass your schema file with --schema. Infer it with --customer {0}, so that epsilon \
+                 covers all rows of a customer, or with --ignore {0}, so that it covers only single rows",
+                found.column
+            );
+            return Some(TableFault { cause: TableFault::REPEATING_IDENTIFIER, text });
         }
         if let Some(fault) = schema.and_then(|own| own.find_other_numbers(&table)) {
             let text =

@@ -189,7 +189,7 @@ impl Party {
             )
         })?;
         let Some(last) = machine.next_round().checked_sub(1) else { return Ok(None) };
-        inner.check_stored_totals(&id, machine.manifest()).await?;
+        inner.check_stored_totals(machine.manifest()).await?;
         let mut values = vec![0.0; dim];
         let mean = StoredRound::load(inner, machine.manifest(), last).await?;
         let mean = mean.means(machine.manifest(), &mut values).await?;
@@ -296,10 +296,7 @@ impl Rounds {
     /// [`PartyError::Config`] when they are of another number; failures of the store.
     pub async fn latest_mean<T: Real>(&self, values: &mut [T]) -> Result<Option<Mean>, PartyError> {
         let Some(last) = self.next.checked_sub(1) else { return Ok(None) };
-        self.party
-            .inner
-            .check_stored_totals(&self.manifest.hash().to_string(), &self.manifest)
-            .await?;
+        self.party.inner.check_stored_totals(&self.manifest).await?;
         let last = StoredRound::load(&self.party.inner, &self.manifest, last).await?;
         last.means(&self.manifest, values).await.map(Some)
     }

@@ -13,8 +13,10 @@ use super::records::SEALED_MODEL;
 use super::{Party, PartyCore, PartyError, PartyEvent};
 use crate::store::Batch;
 
-const QUERIES_REVEAL: &str = "the network can read the severity of each account that it queries, whatever the epsilon. To \
-    show it only labels, ask for scoring jobs with --key-holder, which use TFHE and the program `quorate-tfhe`";
+const ALERTS_REVEAL: &str = "a query returns only an alert, which depends on a flag only near the threshold. A dishonest \
+    network can read the severity of each account that it queries, whatever the epsilon, because banks cannot check its tables";
+const SCORES_REVEAL: &str = "this job returns scores, so the network can read the severity of each account that it queries, \
+    whatever the epsilon. Scoring jobs without --exact return only alerts";
 
 impl Party {
     /// Warns the owner with a [`PartyEvent::DataNote`] if a job's sums or queries give rows away.
@@ -26,24 +28,22 @@ impl Party {
 
 impl PartyCore {
     pub(super) fn warn_of_leaks(&self, manifest: &Manifest) {
-        if quorate_protocols::sealed::has_exact_trees(manifest) {
-            let detail = "these trees are not sealed, so the aggregator, the job's creator and every party can rebuild the \
-                rows of a rare class, such as frauds, from the job's sums";
-            self.report(&PartyEvent::DataNote { detail: detail.to_owned() });
-        } else if let Some(risk) =
-            manifest.workload.tree_kind().and_then(TreeKind::describe_replaced)
-        {
+        if let Some(risk) = manifest.workload.tree_kind().and_then(TreeKind::describe_replaced) {
             let detail = format!("{risk}; train a new model");
             self.report(&PartyEvent::DataNote { detail });
-        } else if self.shows_severities(manifest)
-            && !self.knows_of_queries.swap(true, Ordering::Relaxed)
-        {
-            self.events.say_finding(&TableFinding::Remark(Remark::note(QUERIES_REVEAL)));
+        } else if self.answers_queries(manifest) {
+            let (is_told, note) = match manifest.reveals_payment_scores() {
+                true => (&self.knows_of_scores, SCORES_REVEAL),
+                false => (&self.knows_of_alerts, ALERTS_REVEAL),
+            };
+            if !is_told.swap(true, Ordering::Relaxed) {
+                self.events.say_finding(&TableFinding::Remark(Remark::note(note)));
+            }
         }
     }
 
-    /// Returns whether the party is a bank whose network decrypts scores.
-    fn shows_severities(&self, manifest: &Manifest) -> bool {
+    /// Returns whether the party is a bank whose network decrypts the answers.
+    fn answers_queries(&self, manifest: &Manifest) -> bool {
         matches!(&manifest.workload, Workload::Payments(spec) if spec.network != self.name && spec.find_key_holder().is_none())
     }
 

@@ -1,5 +1,6 @@
 //! Implements a party's state, which all its jobs share. The other files add methods to it.
 
+use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, RwLock};
 
@@ -52,6 +53,8 @@ pub struct Party {
 
 pub(super) struct PartyCore {
     pub(super) store: Store,
+    /// The store's folder.
+    pub(super) folder: PathBuf,
     pub(super) http: Transport,
     pub(super) name: Name,
     pub(super) keys: StoredIdentity,
@@ -76,7 +79,9 @@ pub(super) struct PartyCore {
     pub(super) replayable: bool,
     pub(super) events: Arc<LogThrottle>,
     /// Whether the owner has heard what queries reveal. A standing scorer would repeat that with every job.
-    pub(super) knows_of_queries: AtomicBool,
+    pub(super) knows_of_alerts: AtomicBool,
+    /// The same for queries that return scores.
+    pub(super) knows_of_scores: AtomicBool,
     pub(super) tag_keys: TagKeys,
     pub(super) cosigner: PartyCosigner,
     pub(super) running: RunningJobs,

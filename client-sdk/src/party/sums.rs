@@ -23,7 +23,7 @@ use super::job::JoinedJob;
 use super::records::CONVERGED;
 use super::records::{BULK, GARBAGE, RESULT, kept, records, sum_space};
 use super::state::AGGREGATOR;
-use super::totals::{DOUBTED, UNTAGGED, VERIFIED};
+use super::totals::{VERIFIED, reject_doubted, reject_untagged};
 use super::{PartyError, PartyEvent, SumResult};
 use crate::api::{
     FinalModel, Hex32, MAX_FINAL_MODEL_BYTES, MAX_VIEW_RESULTS, PartyView, ViewQuery,
@@ -61,10 +61,9 @@ struct Ahead {
     model: Arc<ModelState>,
     events: Vec<PartyEvent>,
     few_cases: Option<Remark>,
-    has_warned: bool,
     stands_still: bool,
-    /// Whether sums may be skipped, once that is known. Only if tags are required have the later members verified them.
-    may_skip: Option<bool>,
+    /// Whether a sum was skipped. The members of the later ones have verified it.
+    has_skipped: bool,
     /// Whether a sum after a skipped one was empty, so that the model depends on the skipped one after all.
     needs_skipped: bool,
 }
@@ -79,8 +78,6 @@ pub(super) struct AcceptedResults {
     arriving: ArrivingSum,
     /// The tags of the results that are not accepted yet, by round.
     tags: BTreeMap<u32, Tag>,
-    /// Whether the last total was unverified, so that the owner has had a warning.
-    has_warned: bool,
     /// Whether the last result of this run has left the model as it was.
     stands_still: bool,
     /// Whether this run has checked a sum that is not adopted. No adopted sum, which may be unverified, can follow it.
@@ -100,7 +97,6 @@ impl AcceptedResults {
             has_signed_model: job.party.store.get_record(SIGNED_MODEL, &job.id).await?.is_some(),
             arriving: ArrivingSum::default(),
             tags: BTreeMap::new(),
-            has_warned: false,
             stands_still: false,
             has_own_sum: false,
             never_skips: false,
@@ -208,9 +204,8 @@ impl AcceptedResults {
             model: Arc::clone(&self.model),
             events: Vec::new(),
             few_cases: None,
-            has_warned: self.has_warned,
             stands_still: false,
-            may_skip: self.never_skips.then_some(false),
+            has_skipped: false,
             needs_skipped: false,
         };
         let mut held: Option<Signed<ResultRecord>> = None;
@@ -263,7 +258,7 @@ impl AcceptedResults {
         }
         job.machine.apply(job.party.recorder(&job.id), step).await?;
         (self.model, self.stored_model) = (ahead.model, stored_model);
-        (self.tags, self.has_warned) = (BTreeMap::new(), ahead.has_warned);
+        self.tags = BTreeMap::new();
         self.stands_still = ahead.stands_still;
         job.recent.clear();
         if let Some(told) = &self.told {
@@ -306,7 +301,7 @@ impl AcceptedResults {
         let mut accepted = job.accept(&ahead.step.next, &record, Hash([0; 32])).await?;
         let round = fields.round;
         let (members, purpose) = (fields.members.len(), job.manifest.workload.purpose(round));
-        let (mut advanced, mut batch, mut warning) = (None, Batch::new(), None);
+        let (mut advanced, mut batch) = (None, Batch::new());
         let workload = &job.manifest.workload;
         if round == 0 && (job.tag_key.is_some() || job.manifest.is_checked()) {
             batch = batch.put_record(VERIFIED, &job.id, Vec::new());
@@ -314,29 +309,16 @@ impl AcceptedResults {
         // The newest model follows from the moments and the last sum that changed it.
         let passed_over = purpose == Some(Purpose::Train)
             && !newest
-            && (self.has_own_sum || job.tag_key.is_none())
+            && !self.never_skips
+            && (self.has_own_sum || !job.manifest.allows_tags())
             && !workload.needs_every_sum()
             && !job.manifest.is_checked()
             && workload.model_round(round.saturating_add(1)) != round;
-        if passed_over && ahead.may_skip.is_none() {
-            ahead.may_skip = Some(job.tag_key.is_none() || job.requires_tags().await?);
-        }
-        if !passed_over || ahead.may_skip == Some(false) {
+        ahead.has_skipped |= passed_over;
+        if !passed_over {
             let (manifest, model) = (&job.manifest, &ahead.model);
             let tag = self.begin_check(job, &ahead.step.next, &fields).await?;
             let is_own = tag.as_ref().is_some_and(|tag| !tag.is_adopted());
-            let unverified = match &tag {
-                Some(tag) if tag.is_doubted() => {
-                    job.party.rules().check_unverified(DOUBTED)?;
-                    Some((DOUBTED, "compare the result's hash with another party's"))
-                }
-                None if manifest.allows_tags() && !manifest.is_checked() => {
-                    Some((UNTAGGED, "compare the result's hash with another party's"))
-                }
-                _ => None,
-            };
-            (warning, ahead.has_warned) =
-                (unverified.filter(|_| !ahead.has_warned), unverified.is_some());
             let sum = self.fetch_sum(job, round, &fields.sum).await?;
             if manifest.is_checked()
                 && let Err(rejection) =
@@ -356,7 +338,7 @@ impl AcceptedResults {
             };
             accepted = job.accept(&ahead.step.next, &record, step.hash).await?;
             self.has_own_sum |= is_own;
-            ahead.needs_skipped |= ahead.may_skip == Some(true) && step.rows == 0;
+            ahead.needs_skipped |= ahead.has_skipped && step.rows == 0;
             ahead.stands_still = step.hash == ahead.step.next.state();
             ahead.model = Arc::clone(&step.state);
             let key = job.sum_space(round);
@@ -381,9 +363,6 @@ impl AcceptedResults {
             };
             advanced = Some(step);
         }
-        if let Some((why, _)) = warning {
-            batch = batch.and(job.log_unverified(round, why));
-        }
         let batch = batch.put_record(RESULT, &job.result_key(round), encode(&record));
         ahead.step = ahead.step.then(accepted.with_rows(batch));
         ahead.events.push(PartyEvent::Result {
@@ -396,35 +375,28 @@ impl AcceptedResults {
             loss: advanced.as_ref().and_then(|step| step.loss),
             state: advanced.as_ref().map(|step| step.hash.into()),
         });
-        if let Some((why, remedy)) = warning {
-            let detail = format!(
-                "this party cannot verify the totals from round {round} on, because {why}; {remedy}"
-            );
-            ahead.events.push(PartyEvent::DataNote { detail });
-        }
         let evaluation = advanced.and_then(|step| step.evaluation);
         ahead.events.extend(evaluation.map(PartyEvent::Evaluated));
         Ok(ahead)
     }
 
-    /// Begins the check of a result against its tag. Returns `None` if it has no tag and needs none, as with a certificate.
+    /// Begins the check of a result against its tag. Returns `None` if it can have none, or has a certificate instead.
     async fn begin_check(
         &self,
         job: &JoinedJob<'_>,
         machine: &PartyJob,
         record: &ResultRecord,
     ) -> Result<Option<SumCheck>, PartyError> {
-        if job.manifest.is_checked() {
+        if job.manifest.is_checked() || !job.manifest.allows_tags() {
             return Ok(None);
         }
-        if let Some(key) = &job.tag_key {
-            if let Some(tag) = self.tags.get(&record.round) {
-                return Ok(Some(SumCheck::new(&job.manifest, key, record, *tag)));
-            }
+        let key = job.require_tag_key()?;
+        let Some(tag) = self.tags.get(&record.round) else {
             machine.check_untagged(record)?;
-        }
-        job.check_may_lack_tags(record.round).await?;
-        Ok(None)
+            return Err(reject_untagged(record.round).into());
+        };
+        let check = SumCheck::new(&job.manifest, key, record, *tag);
+        if check.is_doubted() { Err(reject_doubted().into()) } else { Ok(Some(check)) }
     }
 
     /// Rejects the claim that the job is done, unless all rounds have results or the model has come back (P18).
@@ -478,16 +450,6 @@ impl AcceptedResults {
             let record = job.party.store.require_record(RESULT, &job.result_key(round)).await?;
             let fields = decode::<Signed<ResultRecord>>(&record)?.peek()?;
             let tag = self.begin_check(job, &job.machine, &fields).await?;
-            if tag.as_ref().is_none_or(SumCheck::is_doubted)
-                && manifest.allows_tags()
-                && !self.has_warned
-            {
-                let unverified =
-                    job.log_unverified(round, if tag.is_some() { DOUBTED } else { UNTAGGED });
-                job.machine.flush(job.party.recorder(&job.id), unverified).await?;
-                job.check_stored_totals().await?;
-                self.has_warned = true;
-            }
             let (sum, members) =
                 (self.fetch_sum(job, round, &fields.sum).await?, fields.members.len());
             model = vectors::verify_and_advance(&manifest, &model, round, members, (&sum, tag))

@@ -97,7 +97,7 @@ impl PartyCore {
         if manifest.workload.schema().is_none() {
             return Ok(None);
         }
-        let (job, rules) = (manifest.hash().to_string(), self.rules_for(&manifest.hash()));
+        let (job, rules) = (manifest.hash().to_string(), self.rules_for(manifest));
         let is_resumed = TableMemory::has_mark(&self.store, &job).await?;
         let is_read = self.given_table(&job).await?.is_some_and(GivenTable::is_read);
         // A job that has opened a sum without a version continues without one.
@@ -120,7 +120,6 @@ impl PartyCore {
             seen_alone: rules.is_seen_alone(),
             reading: rules.to_reading()?,
             budgets: rules.list_budgets()?,
-            most_trainings: rules.most_trainings(),
             is_resumed,
             guard,
         }))
@@ -169,7 +168,8 @@ impl PartyCore {
             return Ok(false);
         };
         let all = Accountant::spent(&self.store, noise.delta).await?;
-        let spent = all.iter().find(|own| own.data_set == self.data_set).map_or(0.0, |own| own.rho);
+        let is_own = |name: &Name| *name == self.data_set || name.as_str() == DEFAULT_DATA_SET;
+        let spent: f64 = all.iter().filter(|own| is_own(&own.data_set)).map(|own| own.rho).sum();
         let own = f64::from(manifest.workload.charges()) * rho_of_sigma(noise.multiplier);
         Ok(spent <= 0.0 || epsilon_zcdp(spent + own, noise.delta.min(OWNER_DELTA)) <= MOST_EPSILON)
     }

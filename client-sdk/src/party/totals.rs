@@ -1,11 +1,9 @@
-//! Fetches the keys with which a party [verifies totals](quorate_protocols::round::totals), and decides what happens without a tag.
+//! Fetches the keys with which a party [verifies totals](quorate_protocols::round::totals).
 //!
 //! # Security
-//! A party never enters an attempt without a tag. It takes an untagged total, with a warning, only if an authority says that an
-//! earlier release has approved the job or that the job's keys are retired, and the owner does not require verification.
+//! A party never enters an attempt without a tag, and never computes on a total that could have one and is not verified.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use quorate_crypto::keys::SharedKey;
 use quorate_crypto::merkle::Hash;
@@ -20,7 +18,6 @@ use quorate_protocols::round::totals::{
 use quorate_protocols::wire::{MAX_MESSAGE_BYTES, Signed, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use super::admission::check_verifiable;
 use super::job::JoinedJob;
 use super::records::CONVERGED;
 use super::records::{RESULT, result_key};
@@ -31,13 +28,6 @@ use crate::keys::{HybridKeys, MAX_CERTIFICATE_BYTES, add_hybrid_keys, list_hybri
 use crate::machine::log_line;
 use crate::store::Batch;
 use crate::transport::{Ask, CallError};
-
-/// Why a round of a job that allows tags has none.
-pub(super) const UNTAGGED: &str =
-    "a version before 0.5.0 has opened this total, or the aggregator claims so";
-/// Why an adopted result is not verified.
-pub(super) const DOUBTED: &str =
-    "the job reuses the sum of an earlier job, which no party has verified";
 
 /// Kind of the empty records of the jobs in which this party has verified every total that it used, by job.
 pub(super) const VERIFIED: &str = "totals-verified";
@@ -59,6 +49,13 @@ pub(super) fn reject_untagged(round: u32) -> Rejection {
         "round {round} has no tag, so its total may be false; create the job again, and if that round is new, report this to \
          the aggregator's operator"
     );
+    Rejection::new(Code::CheckSlot, why)
+}
+
+/// Returns the rejection of a sum from an earlier job that none of its parties has verified.
+pub(super) fn reject_doubted() -> Rejection {
+    let why = "the job reuses the sum of an earlier job, which no party has verified, so it may be false; let a party fetch \
+               that job's result, or contribute other rows";
     Rejection::new(Code::CheckSlot, why)
 }
 
@@ -99,19 +96,19 @@ impl PartyCore {
         Ok(self.store.get_record(VERIFIED, job).await?.is_some())
     }
 
-    /// Warns if the stored results rest on an unverified total, or rejects them if the owner requires verification.
-    pub(super) async fn check_stored_totals(
-        &self,
-        job: &str,
-        manifest: &Manifest,
-    ) -> Result<(), PartyError> {
-        check_verifiable(&self.rules(), manifest)?;
-        if manifest.allows_tags() && !self.has_verified(job).await? {
-            let why = "this job's results rest on a total that the party took without verifying it";
-            self.rules().check_unverified(why)?;
-            let detail = format!("{why}; compare the result's hash with another party's");
-            self.report(&PartyEvent::DataNote { detail });
+    /// Rejects stored results that rest on an unverified total. Those of a finished job stay readable, with a warning.
+    pub(super) async fn check_stored_totals(&self, manifest: &Manifest) -> Result<(), PartyError> {
+        let job = Hex32::from(manifest.hash());
+        if !manifest.allows_tags() || self.has_verified(&job.to_string()).await? {
+            return Ok(());
         }
+        let why = "this job's results rest on a total that an earlier version took without a tag";
+        if !self.has_completed(&job, manifest).await? {
+            let why = format!("{why}, so they may be false; create the job again");
+            return Err(Rejection::new(Code::CheckSlot, why).into());
+        }
+        let detail = format!("{why}; compare the result's hash with another party's");
+        self.report(&PartyEvent::DataNote { detail });
         Ok(())
     }
 
@@ -137,15 +134,13 @@ impl PartyCore {
         let is_current =
             |share: &Signed<TagKeyShare>| share.peek().is_ok_and(|share| share.entry == self.entry);
         let Some(stored) = stored.filter(|stored| stored.shares.iter().all(is_current)) else {
-            let why = "an authority of the job is away, and this store lacks its share of the key";
-            self.rules().check_unverified(why)?;
             return Ok(None);
         };
         add_hybrid_keys(&self.keys, &stored.hybrid_keys)?;
         Ok(Some(stored.shares))
     }
 
-    /// Returns all shares, or `None` if an authority no longer has the job's keys.
+    /// Returns all shares. If an authority no longer has the job's keys, they are the stored ones, if any.
     async fn fetch_shares(
         &self,
         job: &Hex32,
@@ -157,7 +152,7 @@ impl PartyCore {
         let (trusted, mut shares) = (self.trusted(), Vec::new());
         for authority in &manifest.authorities {
             let known = trusted.authorities.iter().find(|known| known.key.name == authority.name);
-            let Some(known) = known else { return Ok(None) };
+            let Some(known) = known else { return self.load_shares(job).await };
             let peer = format!("authority {}", authority.name);
             let ask = Ask::get(format!("{}/v1/jobs/{job}/tag-keys/{}", known.url, self.name));
             // A restored authority has forgotten its earlier jobs.
@@ -166,10 +161,7 @@ impl PartyCore {
                     || error.is(Code::UnknownJob) && authority.epoch < known.key.epoch
             };
             let answer = match self.http.insist(&peer, &ask, MAX_CERTIFICATE_BYTES).await {
-                Err(error) if is_retired(&error) => {
-                    self.rules().check_unverified(&error.to_string())?;
-                    return Ok(None);
-                }
+                Err(error) if is_retired(&error) => return self.load_shares(job).await,
                 answer => answer?,
             };
             let share: Signed<TagKeyShare> =
@@ -199,44 +191,8 @@ impl JoinedJob<'_> {
     pub(super) async fn check_stored_totals(&self) -> Result<(), PartyError> {
         match self.machine.next_round() {
             0 => Ok(()),
-            _ => self.party.check_stored_totals(&self.id, &self.manifest).await,
+            _ => self.party.check_stored_totals(&self.manifest).await,
         }
-    }
-
-    /// Rejects a total without a tag, unless an earlier release may have opened it.
-    pub(super) async fn check_may_lack_tags(&self, round: u32) -> Result<(), PartyError> {
-        self.party.rules().check_unverified(UNTAGGED)?;
-        if self.requires_tags().await? {
-            return Err(reject_untagged(round).into());
-        }
-        Ok(())
-    }
-
-    /// Rejects a further round of a job whose stored results may rest on a total without a tag.
-    pub(super) async fn check_rounds_had_tags(&self) -> Result<(), PartyError> {
-        let is_first = self.machine.next_round() == 0;
-        // If every round had a tag, only a reused sum can be unverified.
-        if is_first || self.party.has_verified(&self.id).await? || self.requires_tags().await? {
-            return Ok(());
-        }
-        let why = "an earlier version has run a round of this job without a tag, so its totals may be false; create the job again";
-        Err(Rejection::new(Code::CheckSlot, why).into())
-    }
-
-    /// Returns whether all authorities say that every round of the job has a tag.
-    pub(super) async fn requires_tags(&self) -> Result<bool, PartyError> {
-        let Self { party, manifest, .. } = self;
-        if self.tag_key.is_none() || self.may_lack_tags.load(Ordering::Relaxed) {
-            return Ok(false);
-        }
-        if let Some(shares) = Box::pin(party.fetch_shares(&self.hash, manifest)).await? {
-            TagKeyShare::combine(manifest, (&party.keys.identity, &party.entry), &shares)?;
-            if shares.iter().all(|share| share.peek().is_ok_and(|own| own.requires_tags)) {
-                return Ok(true);
-            }
-        }
-        self.may_lack_tags.store(true, Ordering::Relaxed);
-        Ok(false)
     }
 
     /// Returns this party's tag for its model, if that model rests only on verified totals.
@@ -248,7 +204,7 @@ impl JoinedJob<'_> {
         Ok(last.map(|last| confirm_model(&key, last, self.machine.state())))
     }
 
-    /// Rejects a signed model that no party has confirmed, unless the job may lack tags. Returns the writes that record which.
+    /// Rejects a signed model that no party has confirmed, unless the scheme has no tags. Returns the writes that record which.
     pub(super) async fn check_model_tags(
         &self,
         last: Hash,
@@ -263,8 +219,7 @@ impl JoinedJob<'_> {
             }
         }
         let why = "the aggregator has erased the sums of this job, and no party has confirmed the model that it signed";
-        self.party.rules().check_unverified(why)?;
-        if self.requires_tags().await? {
+        if self.manifest.allows_tags() {
             let why =
                 format!("{why}; report this to its operator, and get the model from another party");
             return Err(self.log_rejection(Rejection::new(Code::CheckSlot, why)).await?);
@@ -275,7 +230,7 @@ impl JoinedJob<'_> {
     }
 
     pub(super) fn require_tag_key(&self) -> Result<&Arc<TagKey>, Rejection> {
-        let why = "an authority no longer gives this party the job's key; create the job again";
+        let why = "an authority no longer gives this party the key with which it verifies this job's totals; create the job again, or get its result from another party";
         self.tag_key.as_ref().ok_or_else(|| Rejection::new(Code::BadKey, why))
     }
 
@@ -307,7 +262,7 @@ impl JoinedJob<'_> {
     }
 
     /// Returns the writes that say that the totals from `round` on are not verified.
-    pub(super) fn log_unverified(&self, round: u32, why: &str) -> Batch {
+    fn log_unverified(&self, round: u32, why: &str) -> Batch {
         let event = AuditEvent { round: Some(round), ..AuditEvent::job("result.unverified", why) };
         Batch::new().del_record(VERIFIED, &self.id).fact(log_line(
             &self.id,

@@ -6,7 +6,6 @@ use quorate_models::internal::{Remark, RowSelection, TableSketch};
 
 use super::find_other_months;
 use super::history::{DataSetHistory, HISTORY, Sketches, TableUse, Verdict, load_key};
-use super::trainings::check_trainings_of_table;
 use super::warnings::warn_of_overlap;
 use crate::decision::OwnReading;
 use crate::store::Store;
@@ -18,14 +17,13 @@ pub(crate) struct PlannedMonth {
     pub(crate) reading: OwnReading,
     pub(crate) has_noise: bool,
     pub(crate) is_seen_alone: bool,
-    pub(crate) most_trainings: Option<u32>,
 }
 
 impl PlannedMonth {
     /// Returns a warning if another data set has supplied the rows of `table`. Changes nothing.
     ///
     /// # Errors
-    /// A refusal if these rows have had all their sealed trainings; failures of the store.
+    /// Failures of the store.
     pub(crate) async fn examine(
         &self,
         store: &Store,
@@ -45,11 +43,6 @@ impl PlannedMonth {
         used.selection = Some(selection);
         used.is_exact = !self.has_noise;
         let earlier = history.load_sketches(store).await?;
-        // The gate counts the trainings of a decision.
-        if !self.has_noise && !self.reading.is_decided {
-            let jobs = history.list_trainings(&earlier, &sketches, &used);
-            check_trainings_of_table(store, &self.name, self.most_trainings, &jobs, 1).await?;
-        }
         if history.judge(&earlier, &sketches, &used, self.is_seen_alone, 0) != Verdict::Large {
             return Ok(None);
         }

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use quorate_models::internal::{RowSelection, TableChange, TableSketch};
 use quorate_protocols::job::Manifest;
-use quorate_protocols::policy::companions::{is_small_change, number_version};
+use quorate_protocols::policy::companions::number_version;
 use quorate_protocols::wire::{decode_own, encode};
 use rand_core::Rng as _;
 use serde::{Deserialize, Serialize};
@@ -341,28 +341,6 @@ impl DataSetHistory {
             _ if near().next().is_some() => Verdict::Small,
             _ => Verdict::Large,
         }
-    }
-
-    /// Returns the sealed trainings since the last large change that led to the table of `now`.
-    ///
-    /// # Security
-    /// A return to an earlier table is no large change, and neither are many small ones.
-    pub(super) fn list_trainings(
-        &self,
-        earlier: &[Sketches],
-        now: &Sketches,
-        job: &TableUse,
-    ) -> Vec<&str> {
-        let mut known = self.tables.iter().zip(earlier);
-        let near = known.position(|known| self.compare(known, now, job) != TableChange::Large);
-        let Some(near) = near else { return Vec::new() };
-        let is_large = |at: &usize| {
-            let version = self.tables[*at].version;
-            !is_small_change(version)
-                && version <= self.tables[near].version
-                && self.tables[..*at].iter().all(|before| before.version != version)
-        };
-        list_sealed_jobs(&self.tables[(0..=near).rfind(is_large).unwrap_or(0)..])
     }
 
     /// Returns the change since a known table. It is large only if it is large for every kind of exact job on the data set.

@@ -4,12 +4,10 @@
 //! every authority confirms that it has opened nothing.
 //!
 //! A sealed job, also with `--from`, counts once for every 3,200 leaves that it may add for each output. Shallow trees count at
-//! least once for every 1,000 levels, including their roots. Without a decision, a party only warns beyond the limit of a
-//! month.
+//! least once for every 1,000 levels, including their roots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_models::internal::Remark;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::round::party::PartyJob;
 use quorate_protocols::stored::Stored as _;
@@ -21,105 +19,18 @@ use super::{MONTHS, TableMemory};
 use crate::accountant::BudgetError;
 use crate::decision::DecidedBudgets;
 use crate::party::{MACHINE, PartyError};
-use crate::store::{Store, StoreError};
+use crate::store::Store;
 
 const RISK: &str = "With each training, a party that invents rows can rebuild more of your rare \
-                    rows, and only private trees (--epsilon) bound that";
-/// The count above which a party without a limit warns. Fewer trainings leak too.
-const WARNING_THRESHOLD: u32 = 10;
+                    rows, and only private jobs bound that";
 
 impl TableMemory {
-    /// Checks a job that counts `own` times, after the `earlier` sealed jobs on its table. Returns
-    /// a warning if there are many, and no limit.
-    pub(super) async fn check_trainings(
-        &self,
-        earlier: &[&str],
-        own: u64,
-    ) -> anyhow::Result<Option<Remark>> {
-        if own == 0 {
-            return Ok(None);
-        }
-        if let Some((budgets, most)) = self.budgets.as_ref().zip(self.most_trainings) {
-            let excess = find_excess_trainings(&self.store, budgets, own, most).await?;
-            return excess.map_or(Ok(None), |why| Err(PartyError::from(why).into()));
-        }
-        check_trainings_of_table(&self.store, &self.data_set, self.most_trainings, earlier, own)
-            .await
+    /// Rejects a job that counts `own` times, if other jobs have used up the trainings since it was admitted.
+    pub(super) async fn check_trainings(&self, own: u64) -> anyhow::Result<()> {
+        let Some(budgets) = self.budgets.as_ref().filter(|_| own > 0) else { return Ok(()) };
+        let excess = find_excess_trainings(&self.store, budgets, own).await?;
+        excess.map_or(Ok(()), |why| Err(PartyError::from(why).into()))
     }
-
-    /// Returns a warning if a job that counts `own` times takes one of its table's `months` past
-    /// the limit, in any data sets.
-    pub(super) async fn warn_of_months(
-        &self,
-        months: &BTreeSet<String>,
-        own: u64,
-    ) -> anyhow::Result<Option<Remark>> {
-        if own == 0 || self.budgets.is_some() {
-            return Ok(None);
-        }
-        let most = self.most_trainings.unwrap_or(WARNING_THRESHOLD);
-        let worst = find_most_trained(&self.store, months, |month, held| month == held).await?;
-        Ok(worst.filter(|(_, spent)| spent + own > u64::from(most)).map(|(month, spent)| {
-            Remark::warning(format!(
-                "the rows of {month} have been in {spent} sealed trainings, and this job counts as \
-                 {own}, which makes more than {most} (--max-sealed-trainings). {RISK}. Shorten the \
-                 window, or train less often"
-            ))
-        }))
-    }
-}
-
-/// Checks a job that counts `own` times in a store without a decision, after the `earlier` sealed jobs on its table. Returns a
-/// warning if there are many, and no `limit`.
-pub(super) async fn check_trainings_of_table(
-    store: &Store,
-    data_set: &str,
-    limit: Option<u32>,
-    earlier: &[&str],
-    own: u64,
-) -> anyhow::Result<Option<Remark>> {
-    if let Some(why) = find_lost_trainings(store, data_set, limit).await? {
-        return Err(PartyError::from(why).into());
-    }
-    let mut spent = 0;
-    for job in earlier {
-        spent += count_job(store, job).await?;
-    }
-    let most = limit.unwrap_or(WARNING_THRESHOLD);
-    if spent + own <= u64::from(most) {
-        return Ok(None);
-    }
-    let count = format!(
-        "data set {data_set} has had {spent} sealed trainings since its last large change, and this job \
-         counts as {own} (one for 3,200 leaves, or for 1,000 levels of trees)"
-    );
-    if limit.is_none() {
-        let text =
-            format!("{count}. {RISK}; to slow it, set --max-sealed-trainings {WARNING_THRESHOLD}");
-        return Ok(Some(Remark::warning(text)));
-    }
-    let why = format!(
-        "{count}, but --max-sealed-trainings is {most}. {RISK}. Wait until 300 rows with a label \
-         are added or removed, ask for fewer trees, or raise the limit"
-    );
-    Err(PartyError::from(Rejection::new(Code::BudgetSpent, why)).into())
-}
-
-/// Returns why a store without a decision cannot hold a data set to the `most` trainings.
-pub(crate) async fn find_lost_trainings(
-    store: &Store,
-    data_set: &str,
-    most: Option<u32>,
-) -> Result<Option<Rejection>, StoreError> {
-    let is_lost = most.is_some() && has_lost_trainings(store, data_set).await?;
-    Ok(is_lost.then(|| {
-        let why = format!(
-            "this store is an older copy, so its count of sealed trainings may be too low; \
-             lower --max-sealed-trainings by the later trainings, and confirm that with \
-             `quorate party budget --data-set {data_set} --limit EPSILON`"
-        );
-        Rejection::new(Code::BudgetSpent, why)
-    }))
 }
 
 /// Returns how many sealed trainings the rows of each month or other data set have been in.
@@ -151,14 +62,14 @@ async fn list_trainings(store: &Store) -> Result<Vec<(String, BTreeSet<String>)>
     Ok(all)
 }
 
-/// Returns why a job that counts `own` times would take rows of the decided `budgets` beyond the
-/// `most` trainings.
+/// Returns why a job that counts `own` times would take rows of the decided `budgets` beyond their
+/// limit.
 pub(crate) async fn find_excess_trainings(
     store: &Store,
     budgets: &DecidedBudgets,
     own: u64,
-    most: u32,
 ) -> Result<Option<Rejection>, BudgetError> {
+    let most = budgets.most_trainings;
     for name in &budgets.names {
         if budgets.may_lack_jobs(store, name).await? && has_lost_trainings(store, name).await? {
             let why = format!(
@@ -174,8 +85,8 @@ pub(crate) async fn find_excess_trainings(
     Ok(worst.filter(|(_, spent)| spent + own > u64::from(most)).map(|(name, spent)| {
         let why = format!(
             "the rows of the budget {name} have been in {spent} sealed trainings, and this job \
-             counts as {own}, but the limit is {most}. {RISK}. Ask for fewer trees, or change \
-             --trainings with `quorate party decide`"
+             counts as {own}, but the limit is {most}. {RISK}. Ask for fewer trees, or raise \
+             the limit with `quorate party decide --sealed --trainings`"
         );
         Rejection::new(Code::BudgetSpent, why)
     }))

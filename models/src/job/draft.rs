@@ -149,8 +149,13 @@ impl JobSpec {
             let keys: Vec<&str> = WORKLOAD_TABLES.iter().map(|table| table.key).collect();
             return Err(reject(format!("a job must have exactly one of [{}]", keys.join("], ["))));
         };
-        let (proves_bound, vertical_edition, way_to_seal) = (false, 1, None);
-        Ok(Job { general: self, workload, proves_bound, vertical_edition, way_to_seal })
+        Ok(Job {
+            general: self,
+            workload,
+            proves_bound: false,
+            vertical_edition: 1,
+            has_whole_noise: false,
+        })
     }
 }
 

@@ -9,12 +9,12 @@ mod draft;
 mod keys;
 mod packed;
 pub(crate) mod payments;
+mod protecting;
 #[cfg(test)]
 mod reference_tests;
 pub(crate) mod resolve;
 pub(crate) mod resolved;
 mod scaling;
-mod sealing;
 mod skew;
 pub(crate) mod spec;
 mod status;

@@ -8,8 +8,8 @@ use quorate_protocols::workload::{ByName, ColumnRole, SumSpec, Workload};
 
 use super::defaults;
 use super::resolved::{Job, reject};
-use super::sealing::SealingChoice;
 use super::spec::JobSpec;
+use crate::schema_file::ranges::{ask_for_ranges, widen_for_rules};
 use crate::table::words::keep_spellings;
 
 /// The validation rows of a job that needs some and names no fraction, in thousandths.
@@ -38,16 +38,18 @@ impl JobSpec {
             )));
         }
         self.assign_roles()?;
+        self.choose_payment_answer()?;
         self.list_new_columns().into_iter().for_each(keep_spellings);
         if self.positive.is_some() {
             self.settle_positive()?;
         }
-        let sealing = SealingChoice { sealed: self.sealed, can_seal: authorities > 1 };
         let trees = self.trees_mut().cloned();
         let scaling = self.scaling.take();
+        let missing_ranges = ask_for_ranges(self.list_new_columns().into_iter().map(|own| &*own));
 
         let mut job = self.into_job()?;
-        sealing.apply(&mut job, trees)?;
+        job.protect(trees, authorities)?;
+        job.settle_ranges(missing_ranges)?;
         job.apply_conventions()?;
         let keys = &job.general;
         if keys.prove_bound.unwrap_or_else(|| defaults::proves_bound(&keys.scheme, keys.robust)) {
@@ -110,6 +112,23 @@ impl JobSpec {
 }
 
 impl Job {
+    /// Widens the ranges of new private rules. Any other job fails if it has `missing_ranges`.
+    fn settle_ranges(&mut self, missing_ranges: Option<String>) -> Result<(), Rejection> {
+        match &mut self.workload {
+            Workload::Boost(trees) if trees.has_rules() => {
+                let expected = self.general.expected.get_or_insert_default();
+                widen_for_rules(&mut trees.schema.columns, expected);
+                Ok(())
+            }
+            _ => missing_ranges.map_or(Ok(()), |why| Err(reject(why))),
+        }
+    }
+
+    /// Removes and returns what the job's model expects of the rows that it scores.
+    pub const fn take_expected(&mut self) -> Option<crate::rows::expected::Expectations> {
+        self.general.expected.take()
+    }
+
     fn choose_vertical_edition(&self) -> Result<u8, Rejection> {
         let written = self.general.vertical_edition;
         let Workload::Vertical(spec) = &self.workload else {

@@ -16,12 +16,6 @@ use quorate_protocols::{fedv, hybrid_alpha, masking, proved_bound, pv4fad, seale
 use super::spec::JobSpec;
 use crate::schema_file::inference::identifiers::refuse_identifiers;
 
-const EXACT_TREES_REVEAL: &str = "this job trains exact trees, whose sums let the aggregator, the \
-    job's creator and every party rebuild the rows of a rare class, such as frauds";
-
-const NOISY_SUMS_COST: &str = "the parties add noise to the sums of these trees, which finds few \
-    rare cases and needs other parties to add their share";
-
 /// A job with one workload, in which every default is chosen.
 #[derive(Clone, Debug)]
 pub struct Job {
@@ -31,8 +25,8 @@ pub struct Job {
     pub(crate) proves_bound: bool,
     /// Its `vertical_edition`, which is 1 for other jobs.
     pub(crate) vertical_edition: u8,
-    /// What the author must change to get sealed or private trees, if the job has exact ones.
-    pub(crate) way_to_seal: Option<String>,
+    /// Whether each party adds the whole noise, and not a share.
+    pub(crate) has_whole_noise: bool,
 }
 
 impl Job {
@@ -46,17 +40,6 @@ impl Job {
     #[must_use]
     pub const fn max_parties(&self) -> u32 {
         self.general.max_parties
-    }
-
-    /// Returns a sentence for the creator if the job trains trees from which rows can be rebuilt,
-    /// or whose noise costs much.
-    #[must_use]
-    pub fn warn_of_exact_trees(&self) -> Option<String> {
-        let remedy = self.way_to_seal.as_ref()?;
-        Some(match self.general.privacy {
-            None => format!("{EXACT_TREES_REVEAL}; to get sealed trees, {remedy}"),
-            Some(_) => format!("{NOISY_SUMS_COST}; to get private trees, {remedy}"),
-        })
     }
 
     /// Rejects a schema that names people or accounts, so that it need not be sent to find out.
@@ -79,7 +62,8 @@ impl Job {
         salt: [u8; 16],
     ) -> Result<Manifest, Rejection> {
         self.check_values()?;
-        let Self { general: keys, workload, proves_bound, vertical_edition, .. } = self;
+        let Self { general: keys, workload, proves_bound, vertical_edition, has_whole_noise } =
+            self;
         let quorum = match keys.quorum {
             0 if workload.is_of_all() || keys.robust.is_some_and(|robust| robust.groups > 1) => {
                 keys.max_parties
@@ -142,6 +126,7 @@ impl Job {
                 3 => Manifest::THIRD_VERTICAL_EDITION,
                 4 => Manifest::FOURTH_VERTICAL_EDITION,
                 5 => Manifest::FIFTH_VERTICAL_EDITION,
+                _ if has_whole_noise => Manifest::WHOLE_NOISE_VERSION,
                 _ => MANIFEST_VERSION,
             },
             tenant,
@@ -264,7 +249,7 @@ fn held_out_permille(keys: &JobSpec, workload: &Workload) -> Result<Option<u16>,
     let Some(share) = keys.validation_fraction else { return Ok(None) };
     let cure = match workload.held_out_fault() {
         Some(cure) => cure,
-        None if keys.privacy.is_some() && !workload.has_private_trees() => "remove it or [privacy]",
+        None if keys.privacy.is_some() && !workload.has_private_trees() => "remove it",
         None if !(0.01..=0.5).contains(&share) => {
             return Err(reject(format!(
                 "validation_fraction is {share}; choose one from 0.01 to 0.5"

@@ -90,7 +90,7 @@ macro_rules! define_spec {
             /// `[train]`; not with `steps`, `validation_fraction` or `fair`.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub robust: Option<Robust>,
-            /// Differential privacy. Without this table, the sums are exact.
+            /// Differential privacy. Default: epsilon 4, unless the job is sealed or exact, or sums vectors.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub privacy: Option<PrivacyTable>,
             /// Key holders of a threshold scheme. Limits: only with the schemes `"elgamal"` and
@@ -100,12 +100,19 @@ macro_rules! define_spec {
             /// Version of the file format. Default: 2. Limits: 2.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub format: Option<u32>,
-            /// Whether boosted trees are sealed, so that only the trees are opened. With true, a job that cannot be sealed is
-            /// rejected. With `[privacy]`, such trees are private. Default: true if the job can be sealed and `[boost]` has no
-            /// `edition`. Limits: true requires `[boost]` with best splits, the scheme `pad`, 64 bits, and at least two
-            /// authorities.
+            /// Whether boosted trees are sealed instead of private. No server sees their sums, but a member who invents rows
+            /// can rebuild frauds. Each owner must consent. Default: `false`. Limits: only with `[boost]`, best splits, the
+            /// scheme `pad`, 64 bits, and at least two authorities.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub sealed: Option<bool>,
+            /// Whether the job has no noise, so that its results can show single rows. Each owner must consent. Default:
+            /// `false`. Limits: not with `sealed` or `shared_noise`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub exact: Option<bool>,
+            /// Whether each party adds only a share of the noise, so that epsilon holds only if at most `colluders` members
+            /// collude. Each owner must consent. Default: true with `secagg-plus`, `elgamal` and `paillier`, and for vectors.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub shared_noise: Option<bool>,
             /// The positive class, such as `"fraud"`, to which alerts, precision and recall refer. You can
             /// also set it in the schema. Default: chosen by name, otherwise the last class. Limits: one of
             /// two classes.

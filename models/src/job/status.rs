@@ -3,7 +3,7 @@
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::schemes;
 use quorate_protocols::job::JobPhase;
-use quorate_protocols::job::{Manifest, Outcome};
+use quorate_protocols::job::{Manifest, Outcome, Protection};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::RoundStatus;
 use quorate_protocols::wire::Name;
@@ -114,6 +114,12 @@ pub struct JobStatus {
     pub workload: WorkloadKind,
     /// Name of the scheme.
     pub scheme: String,
+    /// What protects the parties' data from the other members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protection: Option<Protection>,
+    /// The protection, its epsilon and what it reveals, for people.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub protection_text: String,
     /// Name of the phase, such as `Gathering`.
     #[schema(value_type = String)]
     pub phase: JobPhase,
@@ -182,6 +188,8 @@ impl JobStatus {
             title: manifest.title.clone(),
             workload: (&manifest.workload).into(),
             scheme: scheme.to_owned(),
+            protection: Some(manifest.protection()),
+            protection_text: manifest.describe_protection(),
             phase: status.phase,
             round: status.round,
             attempt: status.attempt,

@@ -4,7 +4,7 @@ use quorate_crypto::threshold::MAX_HOLDERS;
 use quorate_protocols::internal::delta;
 use quorate_protocols::job::ThresholdSpec;
 use quorate_protocols::json::Hex32;
-use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
+use quorate_protocols::policy::{DEFAULT_EPSILON, Mechanism, NoiseSpec, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
@@ -34,7 +34,8 @@ pub struct PrivacyTable {
     /// smallest value with which all rounds fit `epsilon`. Limits: 0.001 to 10^9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub noise_multiplier: Option<f64>,
-    /// Epsilon that this job may spend. Limits: 10^-6 to 10^6.
+    /// Epsilon that this job may spend. Default: `4.0`. Limits: 10^-6 to 10^6.
+    #[serde(default = "epsilon")]
     pub epsilon: f64,
     /// Delta that belongs to this epsilon. Default: `1e-6`. Limits: 10^-12 to 10^-3.
     #[serde(default = "delta")]
@@ -43,8 +44,23 @@ pub struct PrivacyTable {
     /// workload. Limits: 10^-9 to 10^12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clip: Option<f64>,
-    /// Name under which the authorities and key holders track the privacy budget.
+    /// Name under which the authorities and key holders track the privacy budget. Default: `"default"`.
+    #[serde(default = "data_set")]
     pub data_set: Name,
+}
+
+impl Default for PrivacyTable {
+    fn default() -> Self {
+        Self {
+            unit: record(),
+            mechanism: gaussian(),
+            noise_multiplier: None,
+            epsilon: epsilon(),
+            delta: delta(),
+            clip: None,
+            data_set: data_set(),
+        }
+    }
 }
 
 /// Table `[threshold]` of a [`JobSpec`](super::JobSpec) with a threshold scheme.
@@ -60,6 +76,15 @@ pub struct ThresholdTable {
     /// holders, and more than `colluders`. Limits: above `colluders`, at most `holders`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threshold: Option<u32>,
+}
+
+const fn epsilon() -> f64 {
+    DEFAULT_EPSILON
+}
+
+#[expect(clippy::expect_used, reason = "the text is constant")]
+fn data_set() -> Name {
+    Name::new("default").expect("a valid name")
 }
 
 const fn record() -> Unit {

@@ -26,6 +26,8 @@ impl JobStatus {
             title: manifest.title.clone(),
             workload: (&manifest.workload).into(),
             scheme: scheme.to_owned(),
+            protection: Some(manifest.protection()),
+            protection_text: manifest.describe_protection(),
             phase: status.phase,
             round: status.epoch,
             attempt: status.attempt,

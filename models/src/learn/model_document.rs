@@ -4,7 +4,7 @@ use core::ops::{Deref, DerefMut};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::payload::OpenedSum;
 use quorate_protocols::text::listed;
 use quorate_protocols::wire::Name;
@@ -48,6 +48,9 @@ pub struct Provenance {
     /// Whether the parties proved the job's bound. `None` if the job relies on no bound, and in files of earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound_proved: Option<bool>,
+    /// Whether each party added the whole noise of a job that is not trees.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_whole_noise: bool,
     /// The rows of both classes at all parties together, with noise, if sealed trees have opened them.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -132,9 +135,22 @@ impl ModelDocument {
         let absent_parties = if is_grouped { Vec::new() } else { find_absent(&file.history, &[]) };
         let is_proved = manifest.proves_bound();
         let bound_proved = (is_proved || manifest.workload.is_robust()).then_some(is_proved);
-        let provenance =
-            Provenance { origin, absent_parties, bound_proved, ..Provenance::default() };
+        let has_whole_noise =
+            manifest.protection() == Protection::Private && manifest.noise_of_parties().is_some();
+        let provenance = Provenance {
+            origin,
+            absent_parties,
+            bound_proved,
+            has_whole_noise,
+            ..Provenance::default()
+        };
         Self { file, provenance }
+    }
+
+    /// Returns the protection of the model's job.
+    #[must_use]
+    pub fn protection(&self) -> Protection {
+        Protection::derive(&self.workload, self.noise.is_some(), self.provenance.has_whole_noise)
     }
 
     /// Reads a file.

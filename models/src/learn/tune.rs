@@ -55,8 +55,12 @@ impl Learner for TuneLearner {
         let parties = u32::try_from(parties).unwrap_or(u32::MAX);
         let next = JobSpec::of_workload(&file.title, parties, best);
         let mut next = JobSpec { quorum: parties, ..next }.naming_positive();
+        // The settings were chosen without noise, and do not suit a private training.
         if let Some(trees) = &mut next.boost {
             trees.omit_kind();
+            next.sealed = Some(true);
+        } else {
+            next.exact = Some(true);
         }
         Ok(json!({ "tuning": found, "next_job": next }))
     }

@@ -15,6 +15,9 @@ pub struct ExpectedValues {
     pub(crate) gaps: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) typical: Option<f64>,
+    /// The larger bound of the schema's range, if the job has widened that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) bound: Option<f64>,
 }
 
 /// The expected values, by the job's name of their column.
@@ -27,6 +30,7 @@ impl ExpectedValues {
             sign: self.sign.or(others.sign),
             gaps: self.gaps.or(others.gaps),
             typical: self.typical.or(others.typical),
+            bound: self.bound.or(others.bound),
         }
     }
 }
@@ -37,6 +41,7 @@ pub(crate) fn list_expected(columns: impl Iterator<Item = (String, ColumnTraits)
         sign: traits.find_sign(),
         gaps: traits.gaps,
         typical: traits.typical,
+        bound: None,
     };
     let all = columns.map(|(name, traits)| (name, describe(traits)));
     all.filter(|(_, values)| *values != ExpectedValues::default()).collect()

@@ -197,7 +197,10 @@ fn list_remarks(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> 
     notes.dedup();
     notes.extend(summary.first_fault.as_ref().map(|first| left_out(all - counted, all, first)));
     let mut remarks: Vec<Remark> = notes.into_iter().map(Remark::warning).collect();
-    remarks.extend(doubt_reaches(schema, summary.reaches.clone()));
+    // All numbers are small beside the widened ranges of private rules.
+    if !matches!(workload.whole(), Workload::Boost(trees) if trees.has_rules()) {
+        remarks.extend(doubt_reaches(schema, summary.reaches.clone()));
+    }
     remarks.extend(warn_of_merged_levels(workload));
     if WorkloadKind::from(workload) != WorkloadKind::Stats {
         remarks.extend(doubt_labels(schema, summary.classes));

@@ -14,6 +14,7 @@ use quorate_protocols::workload::{
 };
 
 use super::inference::identifiers::IdentifierKind;
+use super::ranges::lacks_range;
 use super::{AgreedSchema, Conflict, PartySchema, SchemaDocument, lacks_levels};
 use crate::remark::{Remark, RemarkKind, into_texts};
 use crate::rows::units::FEW_LEVELS;
@@ -60,6 +61,15 @@ pub(super) struct CommonColumn<'a> {
 impl CommonColumn<'_> {
     fn is_held_by(&self, party: usize) -> bool {
         self.own.iter().any(|own| own.party == party)
+    }
+
+    /// Returns the column at the parties that know its range or its levels, unless none does.
+    fn without_open_numbers(&self) -> Self {
+        let mut stated = self.clone();
+        if self.own.iter().any(|own| !lacks_range(own.kind) && !lacks_levels(own.kind)) {
+            stated.own.retain(|own| !lacks_range(own.kind));
+        }
+        stated
     }
 
     fn join_traits(&self) -> ColumnTraits {
@@ -300,7 +310,17 @@ impl SchemaJoin<'_> {
         let (mut joined, mut traits, mut renamed) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
         for column in usual {
             let Some(column) = self.complete(column, &mut lone, &mut renamed) else { continue };
-            let Some(kind) = self.kind(&column) else { continue };
+            let stated = column.without_open_numbers();
+            let Some(kind) = self.kind(&stated) else { continue };
+            let gaps = column.find_most_gaps();
+            // A party without a range may have the most gaps.
+            let kind = match kind {
+                ColumnKind::Numeric { offset, scale_log2 } if gaps.is_some_and(|own| own > 0.0) => {
+                    let of = Quantity::Number;
+                    ColumnKind::Measure { of, offset, scale_log2, missing: Missing::Marked }
+                }
+                kind => kind,
+            };
             traits.insert(column.name.to_owned(), column.join_traits());
             joined.push(Column { name: column.name.to_owned(), kind });
         }

@@ -43,7 +43,7 @@ impl SchemaDocument {
         let what = format!(
             "holds {} of {} rows, which together would count as little as one. If it is a placeholder for many customers, add \
              --placeholder {key:?} (in a schema file, `placeholders = [{}]`). If it is one customer, add --large-customers \
-             (`large_customers = true`)",
+             (`large_customers = true`). In Python: placeholders=[KEY], or large_customers=True",
             rows.len(),
             table.rows(),
             quote(&key)

@@ -3,7 +3,8 @@
 //!
 //! # Security
 //! Other parties read the file. A [trait](ColumnTraits) therefore rests on at least
-//! [`SENT_LEVEL_ROWS`] rows, and ranges are round.
+//! [`SENT_LEVEL_ROWS`] rows, and ranges are round. That is no differential privacy, which only
+//! [`SchemaRequest`](super::SchemaRequest) gives.
 
 use quorate_protocols::internal::{Clock, ColumnTraits, Sign};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS};
@@ -20,7 +21,7 @@ use crate::table::{DeclaredType, Table, TimePart, number};
 /// Distinct numbers up to which a target always has classes.
 const FEW_CLASSES: usize = 10;
 /// Largest ratio of the bounds of a median that a file states as typical.
-const MOST_SPREAD: f64 = 4.0;
+pub(super) const MOST_SPREAD: f64 = 4.0;
 /// Values below which a share or a median is chance.
 pub(crate) const LEAST_VALUES: usize = 30;
 

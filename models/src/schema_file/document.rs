@@ -13,6 +13,7 @@ use serde_json::json;
 
 use super::agreement::OPEN;
 use super::keys::SchemaKeys;
+use super::ranges::{lacks_range, widen_column};
 use super::{PartySchema, lacks_levels, read_text};
 use crate::error::LearnError;
 use crate::rows::expected::{Expectations, list_expected};
@@ -56,6 +57,8 @@ pub struct SchemaDocument {
     /// How the owner's table writes numbers and dates.
     #[doc(hidden)]
     pub formats: Formats,
+    /// What the file has cost, if it was inferred with noise.
+    pub(crate) epsilon: Option<f64>,
 }
 
 impl From<PartySchema> for SchemaDocument {
@@ -242,12 +245,23 @@ impl SchemaDocument {
         }
         // A histogram cuts its column into bins of its own, and an evaluation keeps its model's.
         let keeps_kind = is_new && !workload.fills_gaps() && rows.has_target();
+        let has_rules = matches!(workload.whole(), Workload::Boost(trees) if trees.has_rules());
+        let fits = |job: &Column, own: &Column| {
+            // Other parties' files supply what this one could not show.
+            let is_open = lacks_range(&own.kind) || lacks_levels(&own.kind);
+            let mut widened = own.clone();
+            let is_widened = has_rules && widen_column(&mut widened).is_some();
+            is_open && workload.has_private_trees()
+                || lacks_range(&own.kind) && !lacks_budget
+                || keeps_values_apart(&job.kind, &own.kind)
+                || is_widened && keeps_values_apart(&job.kind, &widened.kind)
+        };
         let mut is_other = |column: &&Column| {
             let Some((own, read)) = declared.get_mut(&name_key(&column.name)) else { return true };
             *read += 1;
             // The noise of other jobs covers every column that they read.
             let own = own.get(*read - 1).or(own.first().filter(|_| !lacks_budget));
-            own.is_none_or(|own| keeps_kind && !keeps_values_apart(&column.kind, &own.kind))
+            own.is_none_or(|own| keeps_kind && !fits(column, own))
         };
         if let Some(other) = job.inputs().filter(|column| !is_target(column)).find(&mut is_other) {
             return Some(format!(
@@ -284,6 +298,9 @@ impl SchemaDocument {
         }
         if self.large_customers {
             file["large_customers"] = json!(true);
+        }
+        if let Some(epsilon) = self.epsilon {
+            file["epsilon"] = json!(epsilon);
         }
         for (key, format) in self.formats.list() {
             file[key] = json!(format);
@@ -330,6 +347,9 @@ impl SchemaDocument {
         }
         for (key, format) in self.formats.list() {
             let _ = writeln!(text, "{key} = {}", write(&format));
+        }
+        if let Some(epsilon) = self.epsilon {
+            let _ = writeln!(text, "epsilon = {}", write_number(epsilon));
         }
         text += "columns = [\n";
         for Column { name, kind } in &file.columns {
@@ -436,6 +456,9 @@ fn write_kind(kind: &ColumnKind, traits: ColumnTraits) -> String {
     match kind {
         ColumnKind::Numeric { offset, scale_log2 } => {
             format!("{{ numeric = {{ {} }} }}", range(*offset, *scale_log2))
+        }
+        ColumnKind::Measure { of, missing, .. } if lacks_range(kind) => {
+            format!("{{ measure = {{ of = {}, missing = {} }} }}", write(of), write(missing))
         }
         ColumnKind::Measure { of, offset, scale_log2, missing } => format!(
             "{{ measure = {{ of = {}, {}, missing = {} }} }}",

@@ -51,6 +51,9 @@ pub(crate) struct SchemaKeys {
     /// Confirms that a key with a large share of the rows is one customer. Default: `false`.
     #[serde(default)]
     large_customers: bool,
+    /// What the file has cost each row or customer, if `quorate schema infer` wrote it with noise. No command depends on it.
+    #[serde(default)]
+    epsilon: Option<f64>,
     /// Your decimal mark, by which `1.234` is read: `"point"` or `"comma"`. `--decimal` overrides it.
     #[serde(default, deserialize_with = "as_word::deserialize")]
     #[schema(value_type = Option<String>)]
@@ -177,6 +180,7 @@ impl From<SchemaKeys> for SchemaDocument {
             large_customers,
             mostly_positive,
             formats,
+            epsilon: keys.epsilon,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Infers and merges schemas. `inference` infers one from a table, and `agreement` merges those of the parties.
 //!
-//! Each party writes a schema file from its own table, without values that a single row shows, and sends it to whoever
+//! Each party writes a schema file from its own table, by default with noise, and sends it to whoever
 //! creates the job. Where files contradict each other, [`agree_on`] says which line settles it in which file.
 //! That line stays with the party, whose data are read by it.
 
@@ -10,6 +10,7 @@ pub(crate) mod describe;
 pub(crate) mod document;
 pub(crate) mod inference;
 pub(crate) mod keys;
+pub(crate) mod ranges;
 pub(crate) mod reading;
 mod renames;
 mod scales;
@@ -20,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
-use quorate_protocols::internal::{self, LONGEST_LINE, decode_text, power_above};
+use quorate_protocols::internal::{self, LONGEST_LINE, OPEN_SCALE, decode_text, power_above};
 use quorate_protocols::workload::{Column, ColumnKind, MAX_LEVELS, Schema};
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +37,7 @@ use crate::table::{
 };
 pub use agreement::{SchemaCheck, agree_on};
 pub use document::SchemaDocument;
+pub use inference::request::{InferredFile, SchemaRequest};
 use keys::SchemaKeys;
 
 /// What a party tells of its columns; as a TOML file.
@@ -174,8 +176,11 @@ impl PartySchema {
         options.expecting(Reading::ByRow, identifiers.iter().map(String::as_str).chain(target))
     }
 
-    /// What a party may tell of its table, the columns that are no features, and notes for its owner. Without a
+    /// Returns the exact schema of a table, the columns that are no features, and notes for its owner. Without a
     /// `target` there are no classes.
+    ///
+    /// # Security
+    /// The schema has no noise, so one row can decide a range or a kind. [`SchemaRequest::infer`] adds noise.
     ///
     /// # Errors
     /// [`LearnError::Data`] naming the column.
@@ -390,6 +395,7 @@ fn scaled(kind: &ColumnKind, unit: f64) -> ColumnKind {
     if let ColumnKind::Numeric { offset, scale_log2 }
     | ColumnKind::Measure { offset, scale_log2, .. } = &mut kind
         && unit != 1.0
+        && *scale_log2 != OPEN_SCALE
     {
         let reach = 2f64.powi(i32::from(*scale_log2)) * unit.abs();
         (*offset, *scale_log2) = (*offset * unit, power_above(reach));

@@ -64,7 +64,7 @@ impl SchemaJoin<'_> {
         for (name, document) in self.files {
             if let Some(line) = document.find_target_line(centre_range(ends)) {
                 self.notes.push(Remark::note(format!(
-                    "the agreed range of {target} differs from that of {name}. To take part with --require-sealed, it must set \
+                    "the agreed range of {target} differs from that of {name}. To take part under a stored policy, it must set \
                      this in its schema file: {line}"
                 )));
             }

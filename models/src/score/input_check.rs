@@ -103,6 +103,14 @@ impl InputCheck {
         schema: &SchemaDocument,
     ) {
         let declared = schema.list_expected();
+        // All numbers are small beside a widened range, so only `typical` can show another unit.
+        let is_widened = |doubt: &mut Remark| {
+            let expected = doubt.column.as_ref().and_then(|name| expects.get(name));
+            expected.is_some_and(|own| own.bound.is_some())
+        };
+        for doubt in self.doubts.extract_if(.., is_widened) {
+            self.warnings.retain(|warning| *warning != doubt.text);
+        }
         let losses = BTreeMap::from_iter(self.losses.iter().map(|loss| (&loss.column, loss)));
         for column in columns.iter().filter(|column| column.role().is_none()) {
             let find = |all: &Expectations| all.get(&column.name).copied().unwrap_or_default();

@@ -107,11 +107,12 @@ pub(super) fn judge_numbers(
     (expected, source): (ExpectedValues, &str),
 ) -> Option<Misreading> {
     let (name, rows) = (&column.name, table.rows());
-    let is_stated = expected.sign.is_some() || expected.typical.is_some();
+    let is_stated = expected.sign.is_some() || expected.typical.or(expected.bound).is_some();
     let position = table.position(name).ok().filter(|_| is_stated && has_amounts(column))?;
     let numbers = table.numbers(position).ok()?;
     let typical = expected.typical.unwrap_or(f64::NAN);
     let (mut nonzero, mut opposite, mut larger, mut smaller) = (0, 0, 0, 0);
+    let mut beyond = 0;
     for row in 0..rows {
         let CellValue::Number(value) = numbers.get(row) else { continue };
         if value == 0.0 {
@@ -120,6 +121,7 @@ pub(super) fn judge_numbers(
         let sign = if value > 0.0 { Sign::Positive } else { Sign::Negative };
         nonzero += 1;
         opposite += usize::from(expected.sign == Some(sign.reverse()));
+        beyond += usize::from(expected.bound.is_some_and(|bound| value.abs() > bound));
         larger += usize::from(value.abs() >= OTHER_UNIT * typical);
         smaller += usize::from(value.abs() <= typical / OTHER_UNIT);
     }
@@ -146,5 +148,18 @@ pub(super) fn judge_numbers(
         );
         find(larger.max(smaller), MOST_LOST, what).filter(|_| rows >= LEAST_ROWS)
     });
-    of_size.into_iter().chain(of_sign).max_by(|one, other| one.share.total_cmp(&other.share))
+    // As with the clipped values of other models, zeros count as rows within the range.
+    let of_range =
+        expected.bound.filter(|_| beyond as f64 > MOST_LOST * rows as f64).and_then(|bound| {
+            let what = format!(
+                "out of the range of {source}, which ends at {}. {OTHERWISE}",
+                figure(bound)
+            );
+            find(beyond, MOST_LOST, what)
+        });
+    of_range
+        .into_iter()
+        .chain(of_size)
+        .chain(of_sign)
+        .max_by(|one, other| one.share.total_cmp(&other.share))
 }

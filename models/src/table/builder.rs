@@ -4,7 +4,7 @@ use super::column::{Cell, CellStore, MAX_CELL};
 use super::fault::PartLabel;
 use super::folder::match_names;
 use super::numbers::is_number;
-use super::{FileFault, ReadOptions, Reading, RowLines, Table, one_line};
+use super::{FileFault, ReadOptions, Reading, RowLines, Table, is_total_word, one_line};
 
 /// Records that are looked at to find the header.
 pub(super) const HEAD: usize = 64;
@@ -73,6 +73,9 @@ struct Grown {
     /// Whether a record that equals the header is no row, and the first such line.
     skips_header: bool,
     repeated: Option<u64>,
+    /// Whether a record that looks like totals by itself is no row, and the first such line.
+    skips_totals: bool,
+    totals: Option<u64>,
 }
 
 impl<'a> Builder<'a> {
@@ -171,7 +174,7 @@ impl<'a> Builder<'a> {
 
     pub(super) fn finish(mut self, name: &str) -> Result<Table, FileFault> {
         self.end_part()?;
-        let Some(Grown { mut header, mut stores, lines, longer, places, repeated, .. }) =
+        let Some(Grown { mut header, mut stores, lines, longer, places, repeated, totals, .. }) =
             self.grown
         else {
             return Err(FileFault::new("it is empty; check that the export is complete"));
@@ -192,6 +195,9 @@ impl<'a> Builder<'a> {
             format!("{} repeats the column names; such lines are left out", lines.name(line))
         };
         self.notes.extend(repeated.map(again));
+        let summed =
+            |line| format!("{} looks like totals; such lines are left out", lines.name(line));
+        self.notes.extend(totals.map(summed));
         self.notes.extend(describe_unread(&self.unread));
         self.notes.extend(self.encoding_fault.clone());
         let table = Table::new(name.to_owned(), header, stores, self.options.clone());
@@ -251,6 +257,8 @@ impl Grown {
             lines_before: 0,
             skips_header: names.len() > 1 && !names.iter().any(|name| is_number(name)),
             repeated: None,
+            skips_totals: options.reading == Reading::ByCell,
+            totals: None,
         };
         first.continue_with(&names, part)
     }
@@ -285,7 +293,7 @@ impl Grown {
         added.map(drop)
     }
 
-    /// Returns false for a record that repeats the header, as in files that were joined.
+    /// Returns false for a record that repeats the header, as in files that were joined, or that holds totals.
     fn add<'c>(
         &mut self,
         line: u64,
@@ -293,6 +301,8 @@ impl Grown {
     ) -> Result<bool, FileFault> {
         let (named, mut count) = (self.places.len(), 0);
         let mut repeats = self.skips_header;
+        let mut may_be_totals = self.skips_totals;
+        let mut has_gap = false;
         for place in &self.places {
             let (store, name, cell) =
                 (&mut self.stores[*place], &self.header[*place], cells.next());
@@ -303,6 +313,16 @@ impl Grown {
                     }
                     _ => name.is_empty(),
                 };
+            // Totals have their word, then only numbers, and nothing below a column of texts.
+            if may_be_totals {
+                match cell {
+                    Some(Cell::Text(text)) if count == 0 => may_be_totals = is_total_word(text),
+                    _ if count == 0 => may_be_totals = false,
+                    Some(Cell::Empty | Cell::Text("")) => has_gap |= !name.is_empty(),
+                    Some(Cell::Text(text)) => may_be_totals = is_number(text),
+                    Some(Cell::Number(_)) | None => {}
+                }
+            }
             match cell {
                 Some(Cell::Number(value)) => store.push_number(value),
                 Some(Cell::Text(text)) if text.len() > MAX_CELL => {
@@ -341,6 +361,10 @@ impl Grown {
         }
         if repeats {
             self.repeated.get_or_insert(self.lines_before + line);
+            return Ok(false);
+        }
+        if may_be_totals && has_gap {
+            self.totals.get_or_insert(self.lines_before + line);
             return Ok(false);
         }
         self.constants.iter().for_each(|(at, value)| self.stores[*at].push(value));

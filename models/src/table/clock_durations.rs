@@ -30,6 +30,12 @@ pub(super) fn read_duration(text: &str) -> Option<f64> {
     Some(split_clock(text)?.into_iter().fold(0.0, |sum, part| 60.0 * sum + part))
 }
 
+/// Returns whether the name of a column says that it holds durations.
+pub(super) fn names_durations(name: &str) -> bool {
+    let name = name_key(name);
+    DURATION_WORDS.iter().any(|word| name.contains(word))
+}
+
 impl Table {
     /// Returns whether a column holds such durations: by its name, by a value that no clock shows, or because most would be at night.
     pub(crate) fn has_durations(&self, position: usize) -> bool {

@@ -134,7 +134,7 @@ fn date(text: &str, order: Option<DateOrder>) -> Option<NaiveDate> {
 }
 
 /// The order that a date shows by itself.
-fn order_of(text: &str) -> Option<Option<DateOrder>> {
+pub(super) fn order_of(text: &str) -> Option<Option<DateOrder>> {
     let day = day_part(text);
     let DateParts { numbers: [first, second, third], separator } = parts(day)?;
     let number = |text: &str| text.parse::<u32>().ok().filter(|_| text.len() <= 2);

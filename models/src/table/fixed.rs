@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | column names | the [header](super::TableOrigin::find_header), which also shows the separator | `--schema` |
 //! | sheet of a workbook | the first one with such a line | `--sheet` |
-//! | row | a line, by itself ([`super::rows`]); one that cannot be read is left out, and one of totals is a row | |
+//! | row | a line, by itself ([`super::rows`]); one that cannot be read is left out, as is one with `Total`, then only numbers and at least one empty cell | |
 //! | text | UTF-8, with a replacement character for other bytes | `--encoding` |
 //! | number | by its own marks: `12,50` is 12.5; `1.234` is a fraction and `1,234` a thousand | `decimal` |
 //! | number with a unit | the number before it: `5 %` and `€ 5` are 5 | `units` |

@@ -59,6 +59,7 @@ mod parts_tests;
 mod percent;
 mod records;
 mod rows;
+pub(crate) mod schema_cells;
 #[cfg(feature = "arrow")]
 mod seconds;
 pub(crate) mod shards;
@@ -430,6 +431,11 @@ impl Table {
         declared.filter(|own| *own == DeclaredType::Number || !self.has_dates(position))
     }
 
+    /// As [`Table::find_declared`], whatever the column's cells are.
+    pub(crate) fn find_type(&self, position: usize) -> Option<DeclaredType> {
+        self.columns.get(position)?.declared
+    }
+
     /// Returns the line of a row as messages name it, with its part.
     pub(crate) fn name_line(&self, row: usize) -> String {
         self.lines.name(self.line(row))
@@ -606,21 +612,6 @@ impl Table {
 
     /// Leaves out a last row that begins with a word for "total" and holds the sums of the columns.
     fn drop_totals(&mut self) {
-        const WORDS: [&str; 13] = [
-            "total",
-            "totals",
-            "sum",
-            "summe",
-            "gesamt",
-            "gesamtsumme",
-            "insgesamt",
-            "somme",
-            "suma",
-            "totale",
-            "totaal",
-            "grand total",
-            "sum total",
-        ];
         let Some(last) = self.rows.checked_sub(1).filter(|last| *last > 1) else { return };
         // Nearly always, the decoded columns show that it is none.
         let is_decoded = |position: &usize| self.columns[*position].store.is_decoded();
@@ -633,7 +624,7 @@ impl Table {
             Cell::Text(text) => Some(folded(text)),
             _ => None,
         });
-        let named = word.is_some_and(|word| WORDS.contains(&word.trim_end_matches(':')));
+        let named = word.is_some_and(|word| is_total_word(&word));
         if !named {
             return;
         }
@@ -748,6 +739,26 @@ impl TableColumn {
     fn evidence(&self) -> &NumberFormatEvidence {
         self.evidence.get_or_init(|| NumberFormatEvidence::of(&self.store))
     }
+}
+
+/// Returns whether a text is a word for "total".
+fn is_total_word(text: &str) -> bool {
+    const WORDS: [&str; 13] = [
+        "total",
+        "totals",
+        "sum",
+        "summe",
+        "gesamt",
+        "gesamtsumme",
+        "insgesamt",
+        "somme",
+        "suma",
+        "totale",
+        "totaal",
+        "grand total",
+        "sum total",
+    ];
+    WORDS.iter().any(|word| text.trim_end_matches(':').eq_ignore_ascii_case(word))
 }
 
 /// Returns whether a column with so many dates and other cells holds dates.

@@ -91,11 +91,11 @@ impl PaymentsJobSpec {
         Self { versions: 0, ..self }
     }
 
-    /// Returns the job that scores payments with the `forest` of this job.
+    /// Returns the job that scores payments with the `forest` of this job. It names its own threshold.
     #[must_use]
     pub fn to_scoring(&self, forest: ForestId) -> Self {
         let ForestId(max_rows, rows_per_account) = forest;
-        Self { trees: 0, depth: 0, max_rows, rows_per_account, ..self.clone() }
+        Self { trees: 0, depth: 0, max_rows, rows_per_account, alert_at: None, ..self.clone() }
     }
 
     /// Returns this scoring job with a key holder, who decrypts at most `labels` labels.

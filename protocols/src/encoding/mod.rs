@@ -8,6 +8,7 @@ pub(crate) mod budget_limit;
 pub(crate) mod kept_forest;
 mod linear_scoring;
 pub(crate) mod note;
+mod payments_encoding;
 mod sealed_unit;
 pub(crate) mod table_version;
 mod trees_encoding;

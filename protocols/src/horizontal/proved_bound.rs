@@ -152,7 +152,7 @@ impl Manifest {
         }
         match self.privacy.noise() {
             Some(noise) if noise.unit == Unit::Party && noise.mechanism == Mechanism::Gaussian => {
-                let parts = self.noise_divisor().max(1);
+                let parts = self.count_noise_shares();
                 let sigma =
                     round_scale(&self.workload, noise, round, parts) / f64::from(parts).sqrt();
                 let longest_noise = sigma * ((words as f64).sqrt() + NOISE_REACH);

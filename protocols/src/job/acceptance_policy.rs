@@ -86,7 +86,7 @@ impl AcceptanceMinimums {
                         .to_owned()
                 }
                 None if self.require_noise && !manifest.scores_payments() => {
-                    "the job adds no noise, but only jobs with noise are accepted here; add a [privacy] table"
+                    "the job adds no noise, but only jobs with noise are accepted here; ask for a private job"
                         .to_owned()
                 }
                 Some(name) if !charged(&name) && manifest.is_vertical() => format!(

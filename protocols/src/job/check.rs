@@ -68,7 +68,8 @@ impl Manifest {
     /// [`Code::BadManifest`] with the reason.
     pub fn check(&self) -> Result<(), Rejection> {
         let bad = |why: String| Err(Rejection::new(Code::BadManifest, why));
-        if self.version != MANIFEST_VERSION && !self.has_second_vertical_edition() {
+        let is_marked = self.has_second_vertical_edition() || self.has_whole_noise();
+        if self.version != MANIFEST_VERSION && !is_marked {
             return Err(Rejection::new(Code::UnsupportedVersion, "unknown manifest version"));
         }
         if self.title.len() > MAX_TITLE_BYTES || self.title.contains(char::is_control) {
@@ -118,7 +119,7 @@ impl Manifest {
         let is_exact = self.privacy.noise().is_none();
         if is_exact && self.workload.tells_of_few() && self.noise_divisor() < 2 {
             return bad("in a job of two parties each would learn what the other adds to the sums, and some sums cover few rows; let \
-             three or more take part besides the colluders, or add a [privacy] table"
+             three or more take part besides the colluders, or train a private model"
                 .into());
         }
         if groups > 1 && self.max_parties / groups < self.floor() {

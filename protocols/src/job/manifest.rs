@@ -88,7 +88,7 @@ pub const MAX_TITLE_BYTES: usize = 200;
 /// All that is fixed before round 0.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// [`MANIFEST_VERSION`], or 3 in a vertical job of the second edition.
+    /// [`MANIFEST_VERSION`], unless it marks the edition of a vertical job, or that each party adds the whole noise.
     pub version: u16,
     /// Tenant of the deployment.
     pub tenant: Name,
@@ -186,7 +186,7 @@ impl Manifest {
         }
     }
 
-    /// h = r_min - c - 1, which divides the noise.
+    /// h = r_min - c - 1, the honest parties that hide one more. They divide shared noise.
     #[must_use]
     pub fn noise_divisor(&self) -> u32 {
         self.floor().saturating_sub(self.colluders).saturating_sub(1)

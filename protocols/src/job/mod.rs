@@ -7,6 +7,7 @@ mod epsilon;
 mod manifest;
 mod outcome;
 mod phase;
+mod protection;
 mod roster;
 mod sums;
 mod trimming;
@@ -19,4 +20,5 @@ pub use manifest::{
 };
 pub use outcome::Outcome;
 pub use phase::JobPhase;
+pub use protection::Protection;
 pub use roster::{RosterEntry, roster_root};

@@ -21,6 +21,11 @@ pub const MAX_NOISED_ROUNDS: u32 = 10_000;
 /// exact sums, and a party that requires noise refuses the job.
 pub const MOST_EPSILON: f64 = 10.0;
 
+/// The epsilon of a job that names none, and the budget of a store whose owner has set none.
+///
+/// At worst, a test for one known row then has an AUC of 0.71. At 10 it has 0.89, nearly as against sealed trees.
+pub const DEFAULT_EPSILON: f64 = 4.0;
+
 /// Whose presence the noise hides. Adjacency is adding or removing one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]

@@ -3,7 +3,7 @@
 //! A sum over at least r_min members, without the shares of c colluders and of one curious member,
 //! still holds h = r_min - c - 1 shares: each is drawn with 1/h of the variance (Gaussian), or is
 //! 1/h of a Laplace variable (Polya). The noise is sized by the sensitivity of its own round, so
-//! that every round costs the same rho.
+//! that every round costs the same rho. In a private job, h is 1: each party adds the whole noise.
 
 use quorate_crypto::dp::{DiscreteGaussian, DpError, PolyaShare, Ratio};
 use quorate_crypto::merkle::hash_parts;
@@ -63,7 +63,7 @@ pub fn scale_of(noise: &NoiseSpec, sensitivity: f64, parts: u32) -> f64 {
 #[must_use]
 pub fn word_room(manifest: &Manifest, round: u32) -> u64 {
     let Some(noise) = manifest.noise_of_parties() else { return 0 };
-    let parts = manifest.noise_divisor().max(1);
+    let parts = manifest.count_noise_shares();
     room_of(noise.mechanism, round_scale(&manifest.workload, noise, round, parts), parts)
 }
 
@@ -139,7 +139,7 @@ fn ratio(x: f64) -> Result<Ratio, DpError> {
 #[must_use]
 pub fn can_be_drawn(manifest: &Manifest) -> bool {
     let Some(noise) = manifest.noise_of_parties() else { return true };
-    let parts = manifest.noise_divisor();
+    let parts = manifest.count_noise_shares();
     manifest.workload.distinct_rounds().into_iter().all(|round| {
         let scale = round_scale(&manifest.workload, noise, round, parts);
         Sampler::new(noise.mechanism, scale, parts).is_ok()
@@ -215,7 +215,7 @@ pub fn noised<R: CryptoRng>(
         if noise.unit == Unit::Party {
             shorten(noise.mechanism, most, &mut contribution.body)?;
         }
-        let parts = manifest.noise_divisor();
+        let parts = manifest.count_noise_shares();
         let scale = round_scale(&manifest.workload, noise, round, parts);
         add_share(noise.mechanism, scale, parts, spec.noise, rng, &mut contribution.body)?;
     }

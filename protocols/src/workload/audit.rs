@@ -161,7 +161,7 @@ impl Summed for AuditSpec {
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
         Some(
-            "an audit requires exact counts, because one row moves the thresholds of all other rows; remove [privacy]",
+            "an audit requires exact counts, because one row moves the thresholds of all other rows",
         )
     }
 
@@ -225,9 +225,7 @@ impl Summed for FullAuditSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some(
-            "an audit requires exact counts, because its bounds on epsilon do not allow for noise; remove [privacy]",
-        )
+        Some("an audit requires exact counts, because its bounds on epsilon do not allow for noise")
     }
 
     fn tells(&self) -> String {

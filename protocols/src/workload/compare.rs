@@ -123,7 +123,7 @@ impl Summed for CompareSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("noise would hide the difference of two models; compare them without [privacy]")
+        Some("noise would hide the difference of two models")
     }
 
     fn tells(&self) -> String {

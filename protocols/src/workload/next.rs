@@ -181,7 +181,7 @@ impl Summed for NextSpec {
         if self.workload.has_private_trees() {
             return self.workload.noise_fault(noise);
         }
-        Some("a training with noise cannot continue from a model; remove [privacy]")
+        Some("only private trees can continue with noise, so train a new model")
     }
 
     fn tells(&self) -> String {

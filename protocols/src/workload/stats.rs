@@ -145,9 +145,7 @@ impl Summed for StatsSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some(
-            "[stats] does not support [privacy], because its sums of products would need too much noise; use [histogram]",
-        )
+        Some("the sums of products in [stats] would need too much noise, so use [histogram]")
     }
 
     fn tells(&self) -> String {

@@ -334,7 +334,7 @@ impl Summed for TuneSpec {
     }
 
     fn noise_fault(&self, _: &NoiseSpec) -> Option<&'static str> {
-        Some("noise would hide the losses of so few parties; tune without [privacy]")
+        Some("noise would hide the losses that a tuning compares")
     }
 
     fn tells(&self) -> String {

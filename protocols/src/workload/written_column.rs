@@ -12,6 +12,9 @@ use super::{Column, ColumnKind, ColumnRole, Missing, Quantity, RealTarget};
 /// The ends and the ranges of hours and weekdays, by which models recognise the columns that are derived from timestamps.
 const TIME_RANGES: [([f64; 2], (f64, i16)); 2] = [([0.0, 23.0], (12.0, 4)), ([0.0, 6.0], (3.0, 2))];
 
+/// The `scale_log2` of a `measure` without a range. A new job replaces it, or asks for the range.
+pub const OPEN_SCALE: i16 = 900;
+
 /// Returns the least power of two that is not below `x`.
 #[must_use]
 pub fn power_above(x: f64) -> i16 {
@@ -212,7 +215,7 @@ enum WrittenKind {
         /// matches the numbers from 18 to below 30. Whole numbers match by value, and fractions as they are written. Limits: 1 to 4,096.
         levels: Vec<String>,
     },
-    /// A number or a date that may be missing. It is used like `numeric`.
+    /// A number or a date that may be missing. It is used like `numeric`. Private rules also accept a number without a range.
     Measure {
         /// Content of the column: a number, or a date as days since 1970-01-01.
         of: Quantity,
@@ -266,6 +269,14 @@ impl WrittenKind {
                     choose_range([min, max], (offset, scale_log2), widen_range)?;
                 ColumnKind::Numeric { offset, scale_log2 }
             }
+            Self::Measure {
+                of: of @ Quantity::Number,
+                min: None,
+                max: None,
+                offset: None,
+                scale_log2: None,
+                missing,
+            } => ColumnKind::Measure { of, offset: 0.0, scale_log2: OPEN_SCALE, missing },
             Self::Measure { of, min, max, offset, scale_log2, missing } => {
                 let (offset, scale_log2) =
                     choose_range([min, max], (offset, scale_log2), widen_range)?;

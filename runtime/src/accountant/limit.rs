@@ -71,19 +71,6 @@ pub async fn open_accountant(
     Ok(Accountant { requires_noise, ..Accountant::new(limit.map(|own| own.epsilon), data_set) })
 }
 
-/// Returns the limit that [`open_accountant`] would remember.
-///
-/// # Errors
-/// Failures of the store.
-pub async fn foresee_limit(
-    store: &Store,
-    max_epsilon: Option<f64>,
-    data_set: &Name,
-) -> Result<Option<f64>, StoreError> {
-    let known = read_limit(store, data_set.as_str()).await?;
-    Ok(apply_flag(data_set.as_str(), known, max_epsilon).map(|limit| limit.epsilon))
-}
-
 fn apply_flag(
     key: &str,
     known: Option<BudgetLimit>,

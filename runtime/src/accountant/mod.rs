@@ -90,7 +90,8 @@ impl Accountant {
     ) -> Result<Option<f64>, StoreError> {
         if let Some(name) = self.find_assigned(charge) {
             let own = limit::read_limit(store, name.as_str()).await?.map(|own| own.epsilon);
-            return Ok(own.into_iter().chain(self.limit).reduce(f64::min).or(Some(MOST_EPSILON)));
+            let default = self.find_terms(charge).default_limit.unwrap_or(MOST_EPSILON);
+            return Ok(own.into_iter().chain(self.limit).reduce(f64::min).or(Some(default)));
         }
         let has_default = match BudgetLimit::of(&charge.noise) {
             BudgetLimit::SetByOwner => true,

@@ -45,8 +45,7 @@ impl ChargeTerms {
     pub(super) fn explain(&self, mut rejection: Rejection) -> Rejection {
         if let Some(factor) = self.factor.filter(|factor| *factor > 1.0) {
             rejection.detail += &format!(
-                ". Against all other parties, this job's noise costs {factor} times its rho; private \
-                 trees cost only their epsilon"
+                ". Noise with the unit party costs {factor} times its rho, because one row can turn a party's vector around"
             );
         }
         rejection

@@ -14,8 +14,8 @@ pub use losses::{AcceptedLoss, LossReport, LossScope};
 pub use throttle::ThrottledMessage;
 
 pub use crate::accountant::limit::{
-    BUDGET_LIMIT, close_limits, find_restore_time, fix_limit, foresee_limit, has_lost_trainings,
-    list_limits, open_accountant,
+    BUDGET_LIMIT, close_limits, find_restore_time, fix_limit, has_lost_trainings, list_limits,
+    open_accountant,
 };
 pub use crate::accountant::terms::{ChargeTerms, RowBudget};
 pub use crate::forests::{FOREST_DATA, StoredForest};

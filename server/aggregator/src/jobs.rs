@@ -51,15 +51,15 @@ pub(super) async fn create_job(
     aggregator: &Aggregator,
     principal: &Principal,
     asker: &Asker,
-    mut draft: JobSpec,
+    draft: JobSpec,
     earlier: Option<EarlierModel>,
 ) -> Answer<Manifest> {
     let mut salt = [0; 16];
     os_rng().fill_bytes(&mut salt);
     aggregator.authorities.follow().await;
-    let expected = draft.expected.take().filter(|expected| !expected.is_empty());
+    let mut job = draft.resolve(aggregator.authorities.all()?.len())?;
+    let expected = job.take_expected().filter(|expected| !expected.is_empty());
     let expected = expected.map(|expected| json!(expected).to_string().into_bytes());
-    let job = draft.resolve(aggregator.authorities.all()?.len())?;
     let authorities = kept_models::choose_authorities(aggregator, job.workload()).await?;
     let verify = aggregator.driver.identity().verify_key();
     let manifest = job.into_manifest(aggregator.tenant.clone(), verify, authorities, salt)?;

@@ -42,7 +42,8 @@ pub(crate) async fn about(State(authority): State<SharedAuthority>) -> Json<Auth
         now_ms: Some(now_ms()),
     };
     let needs_review = authority.accounts_closed || !authority.review_findings().is_empty();
-    let max_epsilon = authority.ledgers.limit();
+    // JSON has no infinity.
+    let max_epsilon = authority.ledgers.limit().map(|limit| limit.min(f64::MAX));
     let mut inheritance = authority.inheritance.clone();
     if let Some(own) = inheritance.as_mut().filter(|_| authority.is_history_incomplete) {
         own.waived_ms = now_ms();

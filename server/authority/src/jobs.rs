@@ -58,7 +58,6 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
     if manifest.is_vertical() {
         return super::vertical::register(&authority, job, manifest, has_entry).await;
     }
-    let tagged = super::tag_keys::require_tags(&job);
     let forest = super::forests::admit(&authority, &manifest).await?;
     let affordable = super::charges::check_budget(&authority, &manifest).await?;
     let (parties, state) = (authority.parties(), authority.clone());
@@ -74,7 +73,7 @@ pub(crate) async fn register(State(authority): State<SharedAuthority>, body: Byt
             let why = "this authority was started without --aggregator, so it cannot fetch the ciphertexts of a threshold job";
             return Err(Rejection::new(Code::BadManifest, why).into());
         }
-        let rows = if known.is_none() { tagged.and(forest?) } else { Batch::new() };
+        let rows = if known.is_none() { forest? } else { Batch::new() };
         let (next, outputs) = match known {
             Some(job) => job.handle(
                 cx,

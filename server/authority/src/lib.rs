@@ -169,7 +169,10 @@ pub(crate) struct Authority {
 impl AuthorityConfig {
     /// Returns what the authority accepts of new jobs.
     fn policy(&self) -> AcceptancePolicy {
-        AcceptancePolicy::with_limit(self.minima.clone(), self.max_epsilon)
+        AcceptancePolicy::with_limit(
+            self.minima.clone(),
+            self.max_epsilon.filter(|limit| limit.is_finite()),
+        )
     }
 }
 
@@ -296,7 +299,7 @@ async fn serve_store(
     shutdown: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
     // No epsilon bounds exact sums. Where the operator sets one, it bounds each job as well.
-    config.minima.require_noise |= config.max_epsilon.is_some();
+    config.minima.require_noise |= config.max_epsilon.is_some_and(f64::is_finite);
     let readers = Arc::new(backup::BackupReaders::new(std::mem::take(&mut setup.backup_to))?);
     pin_name(&store, &config.name, &config.tenant).await?;
     // A store keeps its name for good, so rejecting this one would stop existing authorities.

@@ -96,26 +96,6 @@ impl Members {
         self.hybrid.entry(party.clone()).or_default().insert(epochs);
     }
 
-    /// Returns the parties that have had keys without an encapsulation, and so may have run a version without tags. Each comes
-    /// with whether that is over, because it has hybrid keys or was removed.
-    pub(super) fn list_classical(&self, own_epoch: u32) -> impl Iterator<Item = (&Name, bool)> {
-        let was_classical = move |entry: &&RosterEntry| {
-            !self.was_hybrid(&RosterEntry { epoch: 0, ..(*entry).clone() }, own_epoch)
-                && !self.began_hybrid(&entry.party)
-        };
-        self.keys.values().filter(was_classical).map(move |entry| {
-            (&entry.party, self.is_removed(&entry.party) || self.was_hybrid(entry, own_epoch))
-        })
-    }
-
-    /// Returns whether a party's first keys are hybrid with keys that this authority had when the party enrolled.
-    fn began_hybrid(&self, party: &Name) -> bool {
-        // The epoch of rotated keys is their time in seconds.
-        let enrolled_s = self.details(party).enrolled_ms / 1000;
-        let mut pairs = self.hybrid.get(party).into_iter().flatten();
-        pairs.any(|(theirs, ours)| *theirs == 0 && u64::from(*ours) <= enrolled_s)
-    }
-
     pub(super) fn is_removed(&self, party: &Name) -> bool {
         self.about.get(party).is_some_and(|member| member.removed)
     }
@@ -309,34 +289,4 @@ pub(super) async fn remove(
     let batch = member.put(lines, &party).fact(audit_event);
     authority.change(batch, |members| drop(members.about.insert(party, member))).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-#[cfg(test)]
-mod tests {
-    use quorate_runtime::identity::StoredIdentity;
-
-    use super::*;
-
-    #[test]
-    fn a_party_that_enrols_after_a_rotation_leaves_earlier_jobs_tagged() {
-        let (mut members, keys) = (Members::default(), StoredIdentity::generate(0).identity);
-        for (name, enrolled_ms) in [("before", 99_000), ("after", 101_000)] {
-            let party = Name::new(name).unwrap();
-            let entry = RosterEntry {
-                party: party.clone(),
-                epoch: 0,
-                verify: keys.verify_key(),
-                exchange: keys.exchange_key(),
-            };
-            members.note_hybrid(&party, (0, 100));
-            members
-                .about
-                .insert(party.clone(), MemberDetails { enrolled_ms, ..members.details(&party) });
-            members.keys.insert(party, entry);
-        }
-        assert_eq!(
-            Vec::from_iter(members.list_classical(0).map(|(party, _)| party.as_str())),
-            ["before"]
-        );
-    }
 }

@@ -31,9 +31,6 @@ pub(crate) const MEMBER: &str = "member";
 pub(crate) const ENCAPSULATION: &str = "encapsulation";
 /// Kind of the empty records of aggregators that said that they can tag, by key. Only earlier stores have them.
 pub(crate) const TAGGING_AGGREGATOR: &str = "tagging-aggregator";
-/// Kind of the records of the jobs that require tags, by job. They are empty, or in earlier stores list the parties
-/// that had left suite 1 before the approval.
-pub(crate) const TAGGED_JOB: &str = "tagged-job";
 /// The record of the aggregator that was invited.
 pub(crate) const INVITED_AGGREGATOR: &str = "invited-aggregator";
 /// Kind of the records with what posts leave secret, by job and number of the call.

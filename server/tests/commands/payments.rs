@@ -50,7 +50,7 @@ fn write_tables() -> Testbed {
     world
 }
 
-/// Returns `high`, `low` or the note of each line.
+/// Returns `high`, `low` or the note of each line. An alert is high.
 fn judge(scores: &str) -> Vec<String> {
     let judge = |cells: Vec<&str>| match cells[2].parse::<f64>() {
         Ok(score) if score > 0.7 => "high".to_owned(),
@@ -149,6 +149,12 @@ fn check_printed_figure(flags: &str) -> [f64; 2] {
     train("old.csv", 0.0);
     let scores = world.run(&format!("predict model.json later.csv {banks}"));
     let labels = Vec::from_iter(lines[1001..].iter().map(|line| line.ends_with('1')));
+    let alerts = world.run(&format!("predict model.json later.csv {banks} --alert-at 0.2"));
+    let rank =
+        |cells: &Vec<&str>| cells[2..4].iter().map(|cell| cell.parse::<f64>().unwrap()).sum();
+    let ranks: Vec<f64> = list_cells(&alerts).iter().map(rank).collect();
+    let of_alerts = quorate_client::learn::metrics::average_precision(&ranks, &labels);
+    assert_eq!(summary["alerts"]["average_precision"], of_alerts);
     [("joint", 2), ("own", 3)].map(|(model, column)| {
         let scores = Vec::from_iter(
             list_cells(&scores).iter().map(|cells| cells[column].parse::<f64>().unwrap()),
@@ -186,6 +192,11 @@ fn the_readmes_files_score_alike_in_other_spellings_and_a_wrong_unit_is_named() 
     let mut lines = list_cells(&scores);
     lines.sort_by(|a, b| b[2].parse::<f64>().unwrap().total_cmp(&a[2].parse().unwrap()));
     assert_eq!(list_cells(&predict("--alerts 3%").0), lines[..3]);
+    lines.retain(|cells| cells[2].parse::<f64>().unwrap() >= 0.05);
+    lines.sort_by(|a, b| b[3].parse::<f64>().unwrap().total_cmp(&a[3].parse().unwrap()));
+    lines.iter_mut().for_each(|cells| cells[2] = "1");
+    assert!((2..100).contains(&lines.len()), "{lines:?}");
+    assert_eq!(list_cells(&predict("--alert-at 0.05 --alerts 100").0), lines);
 
     let edit = |file: &str, change: &dyn Fn(&mut Vec<String>)| {
         let table = read(&world, file);
@@ -293,7 +304,18 @@ fn after_a_restart_the_scores_are_the_plain_ones_with_the_new_flags_until_a_role
     let flagged = read(&all.world, "bank2.csv").replace("Firm 2,Street,0", "Firm 2,Street,6");
     all.world.write("bank2.csv", &flagged);
     assert_eq!(all.score(&pairs).0, ["high", "high", "high", "low"]);
-    assert_eq!(read(&all.world, "scores.csv"), all.world.run(&plain));
+    let alerts = read(&all.world, "scores.csv");
+    assert_eq!(alerts.lines().next(), Some("line,message_id,alert,alone,note"));
+    assert_eq!(alerts, all.world.run(&format!("{plain} --alert-at 0.2")));
+    for (creator, predictor) in [("--exact", ""), ("--alert-at 0.000001", "--alert-at 0.000001")] {
+        let job = create(&all.world, &format!("--predict {} {creator}", all.training));
+        all.start_banks(&job);
+        all.world.run(&all.take_part("network", &job, "new.csv --scores scores.csv"));
+        BANKS.into_iter().for_each(|bank| all.world.ends(bank));
+        assert_eq!(read(&all.world, "scores.csv"), all.world.run(&format!("{plain} {predictor}")));
+    }
+    let counted = format!("job create --predict {} --alert-at 10", all.training);
+    assert_says(&all.world.fail(&counted), &["must be a probability"]);
 
     let retire = format!("model retire {}", &all.training[..12]);
     run_loudly(&all.world, &format!("{retire} --store bank1"));
@@ -331,7 +353,7 @@ fn a_bank_pays_for_a_training_before_its_flags_leave() {
     let bank = all.take_part("bank0", &larger, "bank0.csv --check");
     assert_says(&all.world.fail(&bank), &["add --max-queries 2000000"]);
     let checked = run_loudly(&all.world, &format!("{bank} --max-queries 2000000"));
-    assert_says(&checked, &["can read the severity", "whatever the epsilon", "quorate-tfhe"]);
+    assert_says(&checked, &["can read the severity", "whatever the epsilon", "only an alert"]);
     let poor = all.take_part("bank0", &second, "bank0.csv --max-epsilon 5");
     assert_says(&all.world.fail(&poor), &["BUDGET_SPENT"]);
 }

@@ -127,14 +127,13 @@ impl<'a> Fleet<'a> {
     }
 
     fn configure(&self, at: usize) -> Result<PartyConfig> {
-        let mut config =
+        let config =
             PartyConfig::new(NAMES[at], &self.urls[AGGREGATOR], self.folder.join(NAMES[at]))?;
-        config.max_epsilon = self.find_limit(at)?;
         Ok(config.authority(&self.urls[AUTHORITY]))
     }
 
     pub(super) fn start_party(&mut self, at: usize, task: PartyTask) -> Result<()> {
-        let run = task.run(self.configure(at)?);
+        let run = task.run(self.configure(at)?, self.find_limit(at)?);
         (self.tasks[at], self.running[at]) = (task, Some(world::spawn_in(self.processes[at], run)));
         Ok(())
     }

@@ -2,15 +2,19 @@
 
 use anyhow::{Result, ensure};
 use quorate_client::api::{JobSpec, PrivacyTable, SumTable};
+use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_client::party::{Party, PartyConfig};
+use quorate_client::store::Store;
 use quorate_client::trainer::CsvTrainer;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Column, ColumnKind, Schema, StatsSpec, Workload};
+use quorate_runtime::internal::open_accountant;
 
 use super::Stake;
+use crate::protection::allow_any_job;
 use crate::sealed::WithoutMemory;
 
 #[derive(Clone, Copy)]
@@ -25,9 +29,15 @@ pub(super) enum PartyTask {
 }
 
 impl PartyTask {
-    pub(super) async fn run(self, config: PartyConfig) -> Result<()> {
+    /// A new store gets the `limit` for its budget.
+    pub(super) async fn run(self, config: PartyConfig, limit: Option<f64>) -> Result<()> {
+        if limit.is_some() && !config.store.exists() {
+            let store = Store::open(&config.store).await?;
+            open_accountant(&store, limit, Some(Name::new(DEFAULT_DATA_SET)?), false).await?;
+            store.close().await;
+        }
         let file = config.store.with_extension("csv");
-        let party = Party::connect(config).await?;
+        let party = allow_any_job(Party::connect(config).await?).await?;
         match self {
             Self::Enrol => {}
             Self::Add(job, number) => drop(party.sum(job, move |_| Ok(vec![number])).await?),
@@ -74,7 +84,11 @@ pub(super) fn describe(stake: Stake, parties: u32) -> Result<JobSpec> {
                 (vec![Column { name: "amount".into(), kind }], vec!["0".into(), "1".into()]);
             let schema = Schema { columns, target: "fraud".into(), classes };
             let stats = Workload::Stats(StatsSpec { schema, by: Vec::new(), max_rows: 100 });
-            JobSpec { quorum: parties, ..JobSpec::of_workload("stats", parties, stats) }
+            JobSpec {
+                quorum: parties,
+                exact: Some(true),
+                ..JobSpec::of_workload("stats", parties, stats)
+            }
         }
         Stake::Budget => {
             let NoiseSpec { unit, mechanism, multiplier, clip, epsilon, delta, data_set } =

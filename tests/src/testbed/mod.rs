@@ -25,6 +25,9 @@ pub const PATIENCE: Duration = Duration::from_secs(300);
 /// Fixes the noise of a test program.
 pub const NOISE_SEED: &str = "QUORATE_NOISE_SEED";
 
+/// Gives the stores of a test program that have no policy that of a temporary store.
+pub const ANY_JOB: &str = "QUORATE_ANY_JOB";
+
 /// Gives `quorate-test` the names of the installed programs, in a folder beside it. Returns the path of that `quorate`.
 pub fn link_test_program(built: &str) -> String {
     let folder = Path::new(built).with_file_name("test-programs");
@@ -89,7 +92,8 @@ pub fn find_free_port() -> u16 {
 }
 
 /// Returns a command that ignores the developer's own aggregator, token, proxy and log level. Its
-/// noise follows from `QUORATE_TEST_SEED`, which is 1 by default.
+/// noise follows from `QUORATE_TEST_SEED`, which is 1 by default. Its stores without a policy allow any job, unless
+/// [`ANY_JOB`] is removed.
 pub fn isolated_command(program: impl AsRef<Path>) -> Command {
     let mut command = Command::new(program.as_ref());
     let own = "QUORATE_AGGREGATOR QUORATE_TOKEN RUST_LOG HTTPS_PROXY https_proxy NO_PROXY no_proxy";
@@ -97,6 +101,7 @@ pub fn isolated_command(program: impl AsRef<Path>) -> Command {
         command.env_remove(name);
     }
     command.env(NOISE_SEED, std::env::var_os("QUORATE_TEST_SEED").unwrap_or_else(|| "1".into()));
+    command.env(ANY_JOB, "1");
     command
 }
 
@@ -111,6 +116,8 @@ pub struct Testbed {
     pub aggregator_url: Option<String>,
     /// Says by its name whether a service admits everybody. By default all do.
     pub is_open: fn(&str) -> bool,
+    /// Whether stores without a policy have the default one, as in a user's program. Otherwise they allow any job.
+    pub has_default_policy: bool,
     is_seeded: bool,
     // Declared before the folder, so that the processes end before it is removed.
     running: BTreeMap<String, ChildProcess>,
@@ -124,6 +131,7 @@ impl Testbed {
             program: program.into(),
             aggregator_url: None,
             is_open: |_| true,
+            has_default_policy: false,
             is_seeded: true,
             running: BTreeMap::new(),
             dir,
@@ -173,6 +181,9 @@ impl Testbed {
         let mut command = isolated_command(program);
         command.args(arguments.split_whitespace()).current_dir(self.folder());
         command.envs(self.aggregator_url.iter().map(|url| ("QUORATE_AGGREGATOR", url)));
+        if self.has_default_policy {
+            command.env_remove(ANY_JOB);
+        }
         if !self.is_seeded {
             command.env_remove(NOISE_SEED);
         }

@@ -286,6 +286,7 @@ fn job_spec(
     let parties = u32::try_from(prepared.banks.len()).unwrap_or(u32::MAX);
     let title: String = format!("demo on {}", source.input.name).chars().take(60).collect();
     let of_all = matches!(workload, Workload::Boost(_));
+    let is_sealed = workload.is_sealed();
     let colluders = if of_all { count_tree_colluders(parties) } else { COLLUDERS };
     JobSpec {
         scheme: options.scheme.clone(),
@@ -296,6 +297,8 @@ fn job_spec(
         round_timeout_seconds: 60.0 + 2.0 * straggler_grace_seconds,
         key_seconds: 120.0,
         max_attempts: 8,
+        sealed: is_sealed.then_some(true),
+        exact: (!is_sealed).then_some(true),
         ..JobSpec::of_workload(&title, parties, workload)
     }
 }

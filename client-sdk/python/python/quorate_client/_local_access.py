@@ -24,9 +24,12 @@ class LocalAccess:
         """Returns the invitations with which a party joins all services."""
         return invite_at(self.authority_stores, name) + self.invitation
 
-    def admit(self, store: Path, name: str, *store_flags: str) -> None:
-        """Lets a party's store join all services, once."""
+    def admit(self, store: Path, name: str, *store_flags: str, is_temporary: bool) -> None:
+        """Lets a party's store join all services, once. A temporary store then allows any job."""
         if store not in self.admitted:
+            if is_temporary:
+                place = ["--store", str(store), *store_flags]
+                binary.run("party", "decide", "--insecure-any-job", *place)
             binary.run("join", "--store", str(store), *store_flags, stdin=self.invite(name))
             self.admitted.add(store)
 

@@ -62,10 +62,7 @@ class Aggregator:
             raise
 
     def create(self, spec: JobSpec | Mapping[str, Any] | str | PathLike[str]) -> str:
-        """Creates a job from a specification, a dictionary, or the path of a job file, and returns its id.
-
-        It warns if the job trains exact trees without noise.
-        """
+        """Creates a job from a specification, a dictionary, or the path of a job file, and returns its id."""
         path = "/v1/jobs"
         if isinstance(spec, Continue):
             earlier = spec.model.document
@@ -79,11 +76,8 @@ class Aggregator:
             if note:
                 warnings.warn(note, stacklevel=2)
         request = json.dumps(dict(spec), default=dict)
-        note = _core.foresee_job(request, self._count_authorities)
-        created = self._ask("POST", path, request)
-        if note:
-            warnings.warn(note, stacklevel=2)
-        return str(created["job"])
+        _core.foresee_job(request, self._count_authorities)
+        return str(self._ask("POST", path, request)["job"])
 
     def _count_authorities(self) -> int:
         return len(self._ask("GET", "/v1/aggregator")["authorities"])

@@ -627,7 +627,7 @@ class Secure(Strategy):
         if access := _local_access.running.get(self.aggregator._url):
             for node in range(nodes):
                 name = f"{self._simulation['name-prefix']}-{node}"
-                access.admit(Path(self._stores.name) / name, name)
+                access.admit(Path(self._stores.name) / name, name, is_temporary=True)
 
     def _ask(self, messages: Iterable[Message], arrays: ArrayRecord, grid: Grid) -> list[Message]:
         """Adds the job's id to every message, and creates the jobs on the first call."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, make_dataclass
+from dataclasses import dataclass, field, make_dataclass, replace
 from typing import Any
 
 from . import _core
@@ -31,12 +31,12 @@ def _without_none(**keys: Any) -> dict[str, Any]:
 
 
 def _spend(spec: JobSpec, epsilon: float | None, data_set: str) -> dict[str, Any]:
-    """Returns the key `privacy` of a job that spends `epsilon`."""
-    if epsilon is None:
-        return {}
-    if spec.privacy is not None:
+    """Returns the key `privacy` of a job that spends `epsilon`, or else the default."""
+    if epsilon is not None and spec.privacy is not None:
         raise ValueError("epsilon and privacy are both set; remove one of them")
-    return {"privacy": {"epsilon": epsilon, "data_set": data_set}}
+    if spec.privacy is not None or (epsilon is None and not spec._has_noise()):
+        return {}
+    return {"privacy": _without_none(epsilon=epsilon, data_set=data_set)}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -48,7 +48,11 @@ class JobSpec:
         title: Title that people see.
         quorum: Number of parties that must submit. The default is all parties, all banks of a payments job, or 2
             in a vertical job.
-        privacy: Differential privacy, as in the table `[privacy]` of a job file.
+        privacy: Differential privacy, as in the table `[privacy]` of a job file. By default, a job over tables is
+            private with epsilon 4.
+        exact: Whether the job has no noise, so that its results can show single rows. Each owner must consent.
+        shared_noise: Whether each party adds only a share of the noise, so that epsilon holds only if few members
+            collude. Each owner must consent.
         settings: Other general keys of a job file, such as `colluders`. They override the arguments.
         round_timeout_seconds: Time that parties have to compute and submit in a round.
         straggler_grace_seconds: Time to wait for more parties after enough have submitted.
@@ -60,6 +64,8 @@ class JobSpec:
     title: str = ""
     quorum: int | None = None
     privacy: Table | None = None
+    exact: bool = False
+    shared_noise: bool = False
     settings: Table = field(default_factory=dict)
     round_timeout_seconds: float | None = None
     straggler_grace_seconds: float | None = None
@@ -92,8 +98,16 @@ class JobSpec:
         """Returns the key `expected` of a training, which its model stores."""
         return {}
 
+    def _has_noise(self) -> bool:
+        """Returns whether a job over tables keeps its epsilon."""
+        keys = JobSpec._general_keys(self)
+        return not (keys.get("exact") or keys.get("sealed"))
+
     def _general_keys(self) -> dict[str, Any]:
         keys = _without_none(
+            sealed=getattr(self, "sealed", None) or None,
+            exact=self.exact or None,
+            shared_noise=self.shared_noise or None,
             round_timeout_seconds=self.round_timeout_seconds,
             straggler_grace_seconds=self.straggler_grace_seconds,
             pad_cipher=self.pad_cipher,
@@ -165,7 +179,7 @@ class Average(JobSpec):
 class Stats(JobSpec):
     """Row counts, means, standard deviations, correlations and quantiles of tables, from one sum.
 
-    Counts are exact, so a combination with few rows reveals those rows.
+    It needs `exact=True`, and a combination with few rows reveals those rows.
 
     Args:
         schema: Columns that every party must have.
@@ -196,6 +210,8 @@ class Train(JobSpec):
         rounds: Number of training rounds. The default depends on the model.
         validation_fraction: Fraction of its rows that every party excludes from training to measure the model.
         fair: Groups of people that the model treats alike, such as `{"column": "sex", "by": "weights"}`.
+        epsilon: Privacy budget that the job spends. The default is 4.
+        data_set: Name under which the authorities track that budget.
     """
 
     schema: Schema
@@ -203,6 +219,11 @@ class Train(JobSpec):
     rounds: int | None = None
     validation_fraction: float | None = None
     fair: Table | None = None
+    epsilon: float | None = field(default=None, kw_only=True)
+    data_set: str = field(default="default", kw_only=True)
+
+    def _general_keys(self) -> dict[str, Any]:
+        return _spend(self, self.epsilon, self.data_set) | super()._general_keys()
 
     def _find_expected(self) -> dict[str, Any]:
         return dict(self.schema._job_ranges()["expected"])
@@ -212,11 +233,11 @@ class Train(JobSpec):
         if self.model == "boost":
             raise ValueError("Train does not grow boosted trees; use Boost(schema, parties=...)")
         schema = json.dumps(self.schema.for_job())
-        spec = json.loads(_core.training(schema, self.model, self.parties))
+        spec = json.loads(_core.training(schema, self.model, self.parties, self._has_noise()))
         if "train" not in spec:
             raise ValueError(f"Train has no model {self.model!r}; choose logistic, svm or mlp")
         table = dict(spec["train"])
-        if self.fair:
+        if self.fair and not self._has_noise():
             # Other settings suit it, which the service knows.
             table = {key: table[key] for key in ("schema", "model", "max_rows")}
         if self.rounds is not None:
@@ -244,12 +265,12 @@ class Boost(JobSpec):
         options: Other keys of the table `[boost]`, such as `learning_rate`, `l2` and `splits`.
         subsample: Fraction of the rows that each tree uses.
         colsample: Fraction of the columns that each tree may split.
-        sealed: Whether only the trees are opened. The default is `True` if the services and settings allow it. The
-            sums of exact trees reveal the rows of a rare class.
+        sealed: Whether the trees are sealed instead of private. A member who invents rows can then rebuild frauds.
+            Each owner must consent.
         patience: Number of trees without a lower validation loss after which the training stops.
         validation_date: Column of dates or times. Every party validates on its newest rows instead of random ones.
         monotone: Numeric columns with which the score must not fall (1) or rise (-1), such as `{"amount": 1}`.
-        epsilon: Privacy budget that the job spends. Trees on two classes are then private.
+        epsilon: Privacy budget that the job spends. The default is 4.
         data_set: Name under which the authorities track that budget.
     """
 
@@ -261,7 +282,7 @@ class Boost(JobSpec):
     options: Table = field(default_factory=dict)
     subsample: float | None = field(default=None, kw_only=True)
     colsample: float | None = field(default=None, kw_only=True)
-    sealed: bool | None = field(default=None, kw_only=True)
+    sealed: bool = field(default=False, kw_only=True)
     patience: int | None = field(default=None, kw_only=True)
     validation_date: str | None = field(default=None, kw_only=True)
     monotone: Mapping[str, int] | None = field(default=None, kw_only=True)
@@ -269,7 +290,7 @@ class Boost(JobSpec):
     data_set: str = field(default="default", kw_only=True)
 
     def _general_keys(self) -> dict[str, Any]:
-        keys = _without_none(sealed=self.sealed) | _spend(self, self.epsilon, self.data_set)
+        keys = _spend(self, self.epsilon, self.data_set)
         return keys | self._roles() | super()._general_keys()
 
     def _roles(self) -> dict[str, Any]:
@@ -311,12 +332,14 @@ class Continue(JobSpec):
         model: The finished model.
         rounds: Number of additional trees or rounds. The default is a fifth of the trees, three private
             trees, or as many rounds as before.
-        epsilon: Privacy budget that further private trees spend, on the data set of the model.
+        epsilon: Privacy budget that further private trees spend, on the data set of the model. The default is 4.
+        sealed: Whether the job continues sealed trees. Each owner must consent.
     """
 
     model: Model
     rounds: int | None = None
     epsilon: float | None = field(default=None, kw_only=True)
+    sealed: bool = field(default=False, kw_only=True)
 
     def _general_keys(self) -> dict[str, Any]:
         noise = self.model.document.get("noise") or {"data_set": "default"}
@@ -334,6 +357,8 @@ class Continue(JobSpec):
 class Tune(JobSpec):
     """A search for the best settings of a training. Every party tries the same settings on its own rows.
 
+    It needs `exact=True`.
+
     Args:
         training: The training to tune, such as `Boost(...)`.
         tries: Number of settings to try.
@@ -350,13 +375,11 @@ class Tune(JobSpec):
         keys = {}
         if isinstance(self.training, Boost):
             keys = self.training._roles()
-            if self.training.sealed is False:
-                keys["sealed"] = False
         return keys | super()._general_keys()
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[tune]`."""
-        table = self.training.table()
+        table = replace(self.training, exact=True).table()
         share = table.pop("validation_fraction", None)
         if share is not None and "boost" in table:
             # The job that follows holds rows out, too.
@@ -377,7 +400,7 @@ class Evaluate(JobSpec):
         options: Other keys of the table `[evaluate]`, such as `drift`.
         alert_at: Score from which a row is an alert, for `groups`. Pass a probability, or a target on the validation
             rows such as `precision=0.5`, `1%` or `100`. By default there are as many alerts as positive rows.
-        epsilon: Privacy budget that the job spends, so that parties who require sealing take part.
+        epsilon: Privacy budget that the job spends. The default is 4.
         data_set: Name under which the authorities track that budget.
     """
 
@@ -407,10 +430,7 @@ class Evaluate(JobSpec):
         elif self.alert_at is not None:
             table["alert_at"] = self.alert_at
         # Other schemes and shorter words may lack the room for all rows.
-        if (
-            not self.privacy
-            and not {"scheme", "modulus_bits", "privacy"} & self._general_keys().keys()
-        ):
+        if not self._has_noise() and not {"scheme", "modulus_bits"} & self._general_keys().keys():
             table["max_rows"] = max(table["max_rows"], (1 << 32) // max(self.parties, 1))
         return {"evaluate": table | dict(self.options)}
 
@@ -493,13 +513,19 @@ class Payments(JobSpec):
 
     Args:
         payments: The table `[payments]` of a job file.
+        alert_at: Probability from which a payment is an alert, by default 0.2. A query returns only that bit, unless the
+            job is `exact`.
     """
 
     payments: Table
+    alert_at: float | None = None
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[payments]`, and the scheme that it needs."""
-        return {"payments": dict(self.payments), "scheme": "elgamal", "modulus_bits": 32}
+        table = dict(self.payments)
+        if self.alert_at is not None:
+            table["alert_at"] = self.alert_at
+        return {"payments": table, "scheme": "elgamal", "modulus_bits": 32}
 
 
 def _plain(value: Any) -> Any:

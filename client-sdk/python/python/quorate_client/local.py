@@ -91,7 +91,11 @@ class Local:
         parties, authorities = self._wanted
         try:
             names = [f"authority-{number}" for number in range(authorities)]
-            urls = [self._start(folder, name, "authority", ["--name", name]) for name in names]
+            no_budget = ["--max-epsilon", "inf", "--any-data-set"]
+            urls = [
+                self._start(folder, name, "authority", ["--name", name, *no_budget])
+                for name in names
+            ]
             stores = [folder / name for name in names]
             store = ["--store", str(folder / "aggregator")]
             binary.run("join", *store, stdin=_local_access.invite_at(stores, "--aggregator"))

@@ -137,21 +137,16 @@ class Party:
     `store_key`, `key_command` and `rollback_guard` open a protected store, as the flags of `quorate party` do. With
     `cosigned="required"`, the party leaves a job unless a quorum of the parties cosigns the services' logs.
 
-    A decision that `quorate party decide` has stored binds this party, and these arguments can only tighten it. `min_k`
-    is the minimum number of honest contributors to a sum, in addition to `min_colluders` colluding ones. `max_epsilon`
-    is the budget, which a store without a decision remembers.
-    With `require_privacy`, the party rejects jobs without noise, and jobs with an epsilon above 10 unless
-    `max_epsilon` allows more. With `require_sealed`, it rejects every job over its table, unless the job trains sealed
-    trees or adds noise with an epsilon of at most 10. `max_sealed_trainings` limits the sealed trainings until the
-    table changes in at least 300 rows. Each one leaks more to a party that invents rows, and no number is safe. With
-    `require_verified`, the party leaves a job whose totals it cannot verify. `max_queries` is the most payments that
-    a model trained with this bank may score, by default 1,048,576.
+    The store's policy binds this party. By default it allows private jobs up to a total epsilon of 4, and vectors.
+    `decide` changes it, and `approve` consents to one job. `min_k` is the minimum number of honest contributors to a
+    sum, in addition to `min_colluders` colluding ones. `max_queries` is the most payments that a model trained with
+    this bank may score, by default 1,048,576.
 
-    `data_set` names the party's rows, such as a month. Each data set has its own privacy budget. With
+    `data_set` names the party's rows, such as a month. Jobs over vectors or payments pay from its budget. With
     `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal
     them. `patience` is the time to retry an unreachable service, in seconds.
 
-    Exact counts over two parties reveal each party's rows to the other. A party takes part in such a job only with
+    An exact sum over two parties reveals each party's figures to the other. A party takes part in such a job only with
     `seen_alone`, which is the default only for the stores of `local()`.
 
     `on_event` receives each event as a dictionary, on another thread. Without it, problems with this party's data
@@ -167,12 +162,7 @@ class Party:
         authorities: tuple[str, ...] | list[str] = (),
         min_k: int = 2,
         min_colluders: int = 0,
-        require_privacy: bool = False,
-        require_sealed: bool = False,
-        max_sealed_trainings: int | None = None,
         max_queries: int | None = None,
-        require_verified: bool = False,
-        max_epsilon: float | None = None,
         data_set: str | None = None,
         allow_repeats: bool = False,
         seen_alone: bool | None = None,
@@ -188,8 +178,9 @@ class Party:
         if store_key is not None and key_command is not None:
             raise TypeError("give either store_key or key_command")
         self.store = Path(store).expanduser().resolve()
+        is_temporary = self.store.parent in _local_folders
         if seen_alone is None:
-            seen_alone = self.store.parent in _local_folders
+            seen_alone = is_temporary
         settings = json.dumps(
             {
                 "name": name,
@@ -197,12 +188,7 @@ class Party:
                 "authorities": list(authorities),
                 "min_k": min_k,
                 "min_colluders": min_colluders,
-                "require_privacy": require_privacy,
-                "require_sealed": require_sealed,
-                "max_sealed_trainings": max_sealed_trainings,
                 "max_queries": max_queries,
-                "require_verified": require_verified,
-                "max_epsilon": max_epsilon,
                 "data_set": data_set,
                 "allow_repeats": allow_repeats,
                 "seen_alone": seen_alone,
@@ -225,7 +211,7 @@ class Party:
                 access = _local_access.running.get(aggregator or "")
                 if access and name:
                     protection = _list_store_flags(store_key, key_command, rollback_guard)
-                    access.admit(self.store, name, *protection)
+                    access.admit(self.store, name, *protection, is_temporary=is_temporary)
                 known = _open[place] = _Open(place, settings)
             known.listener = on_event
             self._open = known
@@ -239,6 +225,53 @@ class Party:
         """Returns the job with this id. If the job is already open, returns the same object."""
         known = self._open.jobs.get(job)
         return known or self._open.jobs.setdefault(job, Job(self._open.core, job))
+
+    def decide(
+        self,
+        *,
+        private: float | None = None,
+        shared_noise: bool = False,
+        sealed: bool = False,
+        exact: bool = False,
+        vectors: bool = False,
+        vertical: bool = False,
+        payments: bool = False,
+        schema: Schema | _Folder | None = None,
+        trainings: int | None = None,
+        date: str | None = None,
+        dates: str | None = None,
+        window: int | None = None,
+        withdraw: bool = False,
+    ) -> str:
+        """Changes the store's policy as the flags of `quorate party decide` do, and returns it in words.
+
+        `private` is the budget. Each of the next six consents to a weaker protection, and any of the seven replaces
+        the earlier consents.
+        """
+        named = {
+            "shared-noise": shared_noise,
+            "sealed": sealed,
+            "exact": exact,
+            "vectors": vectors,
+            "vertical": vertical,
+            "payments": payments,
+        }
+        with _schema_file(schema) as file:
+            change = {
+                "private": private,
+                "consents": [name for name, is_given in named.items() if is_given],
+                "schema": file,
+                "trainings": trainings,
+                "date": date,
+                "dates": dates,
+                "window": window,
+                "withdraw": withdraw,
+            }
+            return self._open.core.decide(json.dumps(change))
+
+    def approve(self, job: str) -> str:
+        """Consents to one job that the policy does not allow, and returns what the job reveals."""
+        return self._open.core.approve(job)
 
     def interrupt(self) -> None:
         """Interrupts the calls that other threads are making on this party. Submitted vectors remain submitted."""
@@ -670,11 +703,11 @@ class Job:
         payments: Any = None,
         score: int | None = None,
         schema: Any = None,
-    ) -> Scores | None:
+    ) -> PaymentScores | None:
         """Takes part in a payments job.
 
         A bank passes its `accounts` and answers queries until the job ends. The network passes its `payments` and
-        gets scores for at most `score` of them, as `PaymentScores` if the forest is kept. `schema` maps the table's
+        gets the alerts of at most `score` of them, or their scores in an exact job. `schema` maps the table's
         names and values.
         """
         self._check("payments")
@@ -689,18 +722,32 @@ class Job:
             return None
         rows = np.array([row for row, _, _ in found], dtype=np.int64)
         values = np.array([value for _, value, _ in found], dtype=np.float64)
-        return Scores(rows, values, [name for _, _, name in found])
+        ids = [name for _, _, name in found]
+        alone = np.array(left["alone"], dtype=np.float64)
+        alerts = PaymentScores._rank(alone, values if left["column"] == "alert" else [])
+        return PaymentScores(rows, values, ids, alone, [""] * len(ids), alerts)
 
-    def scorer(self, token: str | None = None, *, schema: Any = None) -> PaymentScorer:
+    def scorer(
+        self,
+        token: str | None = None,
+        *,
+        schema: Any = None,
+        alert_at: float | None = None,
+        exact: bool = False,
+    ) -> PaymentScorer:
         """Opens a scorer for the payments model that this network has trained in this job.
 
         The call waits until enough banks have joined; they run `quorate party --auto-join --keep-running --jobs 2`. The
         scorer creates its own jobs, so a closed aggregator needs a creator's `token`, from `quorate token create`.
         `schema` maps the tables' names and values.
+
+        A query returns whether the payment's score reaches `alert_at`, by default 0.2. Each owner allows that with
+        `quorate party decide --payments`. With `exact`, it returns the score, which shows the severities of both accounts,
+        so the owners must also allow `--exact`.
         """
         self._check("payments")
         with _schema_file(schema) as file:
-            scorer = PaymentScorer(self._core.scorer(self.id, token, file))
+            scorer = PaymentScorer(self._core.scorer(self.id, token, file, alert_at, exact))
         self._scorers.add(scorer)
         return scorer
 

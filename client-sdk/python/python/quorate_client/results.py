@@ -649,22 +649,36 @@ class Scores:
 
 @dataclass(frozen=True)
 class PaymentScores(Scores):
-    """The result for every payment that does not train. `values` is NaN if a payment has no score."""
+    """The result for every payment that does not train.
+
+    `values` is 1 for an alert and 0 for none. An exact job, and a model on one machine, give scores instead. It is NaN if
+    a payment has only a note.
+    """
 
     #: The scores of the network's own model.
     alone: npt.NDArray[np.float64]
     #: Why a payment has no score, or `""`.
     notes: list[str]
+    #: The positions of the alerts in these arrays, the highest `alone` first. An exact job has none.
+    alerts: npt.NDArray[np.int64]
+
+    @staticmethod
+    def _rank(alone: npt.NDArray[np.float64], is_alert: Any) -> npt.NDArray[np.int64]:
+        positions = np.flatnonzero(is_alert)
+        return positions[np.argsort(-alone[positions], kind="stable")].astype(np.int64)
 
     @classmethod
     def _of_lines(cls, lines: list[dict[str, Any]]) -> PaymentScores:
         lines = [line for line in lines if line["row"] is not None]
+        answers = [line["score"] if line["alert"] is None else line["alert"] for line in lines]
+        alone = np.array([line["alone"] for line in lines], dtype=np.float64)
         return cls(
             np.array([line["row"] for line in lines], dtype=np.int64),
-            np.array([line["score"] for line in lines], dtype=np.float64),
+            np.array(answers, dtype=np.float64),
             [line["id"] for line in lines],
-            np.array([line["alone"] for line in lines], dtype=np.float64),
+            alone,
             [line["note"] for line in lines],
+            cls._rank(alone, [bool(line["alert"]) for line in lines]),
         )
 
 

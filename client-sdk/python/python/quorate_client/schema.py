@@ -17,6 +17,9 @@ from typing import Any
 from . import _core
 from .frames import to_frame
 
+#: The `scale_log2` of a number without a range.
+_OPEN_SCALE = 900
+
 
 def _toml_pairs(table: Mapping[str, Any]) -> list[str]:
     """Returns `key = value` in TOML for each value that is not `None`."""
@@ -41,9 +44,7 @@ def _toml(value: Any) -> str:
 
 @dataclass(frozen=True)
 class Schema:
-    """A description of one party's columns, or of the columns that several agree on. It holds no single row's
-    values.
-    """
+    """A description of one party's columns, or of the columns that several agree on."""
 
     #: The file that `quorate schema` prints, as a dictionary.
     fields: Mapping[str, Any]
@@ -75,35 +76,40 @@ class Schema:
         customer: str | None = None,
         placeholders: Sequence[str] = (),
         large_customers: bool = False,
+        exact: bool = False,
     ) -> Schema:
-        """Infers a schema that you can share: ranges are rounded to powers of two, and rare values are omitted.
+        """Infers a schema that you can share: it has noise, and rare values are omitted.
 
-        `target` is the column to predict: classes, or a number if it has many values. `categorical` names columns
+        Each schema that you send costs epsilon 1. With `exact`, it has no noise, which suits small tables: one row
+        can then decide a range or a kind, and one customer can add a level.
+
+        `target` is the column to predict: classes, or a number if `numeric` names it. `categorical` names columns
         that hold codes, `numeric` those that hold amounts or counts, and `ignore` those to omit.
         Columns that seem to identify people or accounts are omitted with a warning, unless `keep` names them.
         `positive` is the positive class. The default is the class that means fraud, default or yes, or else the
         rarer one. `weight` is the column with the number of rows for which each row stands. `customer` is the
         column that tells customers apart, so that the epsilon of private trees covers all rows of one. A key with
         a large share of the rows is an error, unless `placeholders` lists it or `large_customers` confirms it.
+        With noise, so is a repeating identifier that neither `customer` nor `ignore` names.
         """
-        frame = to_frame(data)
-        ignored = [*ignore, *(name for name in (weight, customer) if name is not None)]
-        found = _core.infer(
-            frame, target, list(identifiers), list(categorical), ignored, list(keep), list(numeric)
-        )
-        answer = json.loads(found)
+        request = {
+            "target": target,
+            "identifiers": list(identifiers),
+            "positive": positive,
+            "weight": weight,
+            "customer": customer,
+            "placeholders": [str(key) for key in placeholders],
+            "large_customers": large_customers,
+            "categorical": list(categorical),
+            "numeric": list(numeric),
+            "ignore": list(ignore),
+            "keep": list(keep),
+            "exact": exact,
+        }
+        answer = json.loads(_core.infer(to_frame(data), json.dumps(request)))
         for note in answer["notes"]:
             warnings.warn(note, stacklevel=2)
-        schema = tomllib.loads(answer["text"])
-        if positive is not None:
-            schema = tomllib.loads(_core.finding(json.dumps(schema), positive))
-        if weight is not None:
-            schema = tomllib.loads(_core.declare_weight(json.dumps(schema), frame, weight))
-        if customer is not None:
-            schema |= {"customer": customer, "large_customers": large_customers}
-            schema["placeholders"] = [str(key) for key in placeholders]
-            schema = tomllib.loads(_core.declare_customer(json.dumps(schema), frame))
-        return cls(schema)
+        return cls(tomllib.loads(answer["text"]))
 
     @classmethod
     def join(cls, *schemas: Schema, **named: Schema) -> Schema:
@@ -151,7 +157,7 @@ class Schema:
             kind = column["kind"]
             if isinstance(kind, Mapping):
                 number = kind.get("numeric") or kind.get("measure")
-                if number:
+                if number and number["scale_log2"] != _OPEN_SCALE:
                     found[column["name"]] = (number["offset"], 2.0 ** number["scale_log2"])
         return found
 

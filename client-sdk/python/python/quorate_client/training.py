@@ -82,12 +82,15 @@ class PaymentsModel(_PackedModel):
 
     _class_name = "PaymentsModel"
 
-    def scores(self, payments: Any, accounts: Mapping[str, Any]) -> PaymentScores:
+    def scores(
+        self, payments: Any, accounts: Mapping[str, Any], *, alert_at: float = 0.2
+    ) -> PaymentScores:
         """Returns a score or a note for every payment, in their order.
 
         Args:
             payments: The network's frame or file. It needs no labels.
             accounts: Each bank's current frame or file, by the bank's name.
+            alert_at: Threshold of the result's `alerts`, which are all that a deployment would return.
         """
         lines = _predict(self.document, _name_parties(payments, accounts))
         values, alone = (
@@ -95,7 +98,9 @@ class PaymentsModel(_PackedModel):
             for column in (2, 3)
         )
         ids, notes = [line[1] for line in lines], [line[4] for line in lines]
-        return PaymentScores(np.arange(len(lines), dtype=np.int64), values, ids, alone, notes)
+        rows = np.arange(len(lines), dtype=np.int64)
+        alerts = PaymentScores._rank(alone, values >= alert_at)
+        return PaymentScores(rows, values, ids, alone, notes, alerts)
 
 
 def _predict(model: Mapping[str, Any], tables: Sequence[tuple[str, Any]]) -> list[list[str]]:

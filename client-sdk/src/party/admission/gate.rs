@@ -2,25 +2,29 @@
 
 use quorate_crypto::dp::account::sigma_for_zcdp;
 use quorate_crypto::merkle::Hash;
-use quorate_models::internal::is_month;
+use quorate_protocols::fedv;
 use quorate_protocols::internal::BudgetLimit;
-use quorate_protocols::job::{AcceptancePolicy, Manifest};
+use quorate_protocols::job::{AcceptancePolicy, Manifest, Protection};
 use quorate_protocols::policy::{Charge, MOST_EPSILON, Mechanism, NoiseSpec, OWNER_DELTA, Unit};
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
-use quorate_runtime::internal::{ChargeTerms, RowBudget, StoredForest, foresee_limit, list_limits};
+use quorate_runtime::internal::{ChargeTerms, RowBudget, StoredForest};
 
-use super::rules::{self, Rule, StoredFacts, find_own_noise_factor};
+use super::rules::{self, Approval, Rule, StoredFacts};
 use crate::accountant::{Accountant, BudgetError};
+use crate::decision::{DecidedBudgets, find_default_budget, is_earlier_job};
+use crate::party::PartyError;
 use crate::party::owner_rules::OwnerRules;
 use crate::party::records::SEALED_MODEL;
-use crate::party::{DEFAULT_DATA_SET, PartyError};
 use crate::store::Store;
-use crate::table_memory::{find_excess_trainings, find_lost_trainings};
+use crate::table_memory::find_excess_trainings;
 
 /// No useful model costs less.
 const LEAST_EPSILON: f64 = 0.1;
+
+/// One row can turn a party's clipped vector around, which moves it by twice the clip.
+const PARTY_UNIT_FACTOR: f64 = 4.0;
 
 /// Everything from which a party decides about a job, besides the manifest.
 pub(super) struct Gate<'a> {
@@ -29,6 +33,8 @@ pub(super) struct Gate<'a> {
     pub(super) minima: &'a AcceptancePolicy,
     /// As [`StoredFacts::authorities`].
     pub(super) authorities: usize,
+    /// Whether the owner has approved the job.
+    pub(super) is_approved: bool,
     pub(super) store: &'a Store,
     pub(super) accountant: &'a Accountant,
 }
@@ -42,6 +48,9 @@ impl Gate<'_> {
         stored.has_joined = self.store.has_machine(&job.hash().to_string()).await?;
         stored.is_new = !stored.has_joined;
         stored.forest = Some(StoredForest::find(self.store, job).await?.map(|found| found.ledger));
+        if self.is_earlier(job).await? {
+            stored.approval = Approval::BeforePolicy;
+        }
         if stored.is_new {
             let start = job.workload.find_starting_model();
             if let Some(name) = start.and_then(|model| model.name_sealed_model(&job.workload)) {
@@ -55,11 +64,11 @@ impl Gate<'_> {
 
     /// Returns the facts of a job that the party has joined, which need no store.
     pub(super) fn describe_resumed(&self) -> StoredFacts {
-        let (party, minima) = (self.party.clone(), self.minima.clone());
         StoredFacts {
-            party,
-            minima,
+            party: self.party.clone(),
+            minima: self.minima.clone(),
             authorities: self.authorities,
+            approval: if self.is_approved { Approval::Given } else { Approval::Missing },
             has_joined: false,
             is_new: false,
             has_unknown_start: false,
@@ -68,35 +77,52 @@ impl Gate<'_> {
         }
     }
 
+    /// Returns whether the party joined the job before its store had a policy.
+    async fn is_earlier(&self, job: &Manifest) -> Result<bool, PartyError> {
+        Ok(is_earlier_job(self.store, &job.hash().to_string()).await?)
+    }
+
     /// Returns which budgets pay for a job, and how much.
     pub(super) async fn find_terms(&self, job: &Manifest) -> Result<ChargeTerms, PartyError> {
-        let owner = self.owner;
-        if job.privacy.noise().is_none() {
+        let limit_to = |epsilon| ChargeTerms { default_limit: epsilon, ..ChargeTerms::default() };
+        if job.account().is_none() {
             return Ok(ChargeTerms::default());
         }
-        // A stored job may have set the total itself, but only at a party without such rules.
-        let is_strict = owner.requires_sealing() || owner.requires_noise();
-        let is_bound = job.workload.has_private_trees() || (is_strict && job.hides_records());
-        let factor = find_own_noise_factor(job).filter(|_| owner.counts_own_noise());
-        Ok(ChargeTerms { factor, ..load_terms(owner, self.store, is_bound).await? })
+        let Some(rows) = self.owner.list_budgets()? else {
+            return Ok(limit_to(Some(f64::INFINITY)));
+        };
+        if self.is_earlier(job).await? {
+            return Ok(limit_to(job.workload.has_private_trees().then_some(MOST_EPSILON)));
+        }
+        let hides_party = job.privacy.noise().is_some_and(|noise| noise.unit == Unit::Party);
+        let (budgets, factor) = match job.protection() {
+            Protection::Vectors => return Ok(ChargeTerms::default()),
+            Protection::Payments => (rows.of_accounts(), None),
+            Protection::Private if hides_party => (rows, Some(PARTY_UNIT_FACTOR)),
+            // A factor also voids the total that a stored job has set for itself.
+            Protection::Private => (rows, Some(1.0)),
+            _ => (rows, None),
+        };
+        let budgets = load_budgets(self.owner, self.store, &budgets).await?;
+        Ok(ChargeTerms { factor, budgets, default_limit: None })
     }
 
     /// Returns why a new job exceeds a limit. Nothing is then spent on a job that cannot finish.
-    pub(super) async fn find_excess(
-        &self,
-        job: &Manifest,
-    ) -> Result<Option<Rejection>, PartyError> {
-        let (owner, trainings) = (self.owner, job.workload.count_sealed_trainings());
-        if trainings > 0 && owner.decision().is_some() {
-            return find_excess_of_trainings(owner, self.store, trainings).await;
+    async fn find_excess(&self, job: &Manifest) -> Result<Option<Rejection>, PartyError> {
+        let trainings = job.workload.count_sealed_trainings();
+        if trainings > 0 {
+            return find_excess_of_trainings(self.owner, self.store, trainings).await;
         }
-        let rounds = match &job.workload {
-            Workload::Payments(spec) => u32::from(spec.has_kept_forest()),
-            other => other.rounds(),
+        let (charge, rounds) = match &job.workload {
+            Workload::Vertical(spec) => {
+                (fedv::label_charge(job), u32::from(spec.holder == *self.party))
+            }
+            other => (job.charge(0), other.charges()),
         };
-        let Some(mut charge) = job.charge(0).filter(|_| rounds > 0) else { return Ok(None) };
-        // Any other job that has set the total runs until that is spent.
-        if BudgetLimit::of(&charge.noise) != BudgetLimit::SetByOwner && !owner.counts_own_noise() {
+        let Some(mut charge) = charge.filter(|_| rounds > 0) else { return Ok(None) };
+        // A job of vectors that has set the total runs until that is spent.
+        let has_total = BudgetLimit::of(&charge.noise) != BudgetLimit::SetByOwner;
+        if has_total && job.protection() == Protection::Vectors {
             return Ok(None);
         }
         // One round with this noise costs as much as all rounds.
@@ -105,31 +131,17 @@ impl Gate<'_> {
     }
 }
 
-/// Returns the budgets that pay for a job with noise. If the job `is_bound`, it cannot set their limit itself.
-async fn load_terms(
+/// Returns the `budgets` with the limit of the owner's policy.
+async fn load_budgets(
     owner: &OwnerRules,
     store: &Store,
-    is_bound: bool,
-) -> Result<ChargeTerms, PartyError> {
-    let mut terms =
-        ChargeTerms { budgets: load_budgets(owner, store).await?, ..ChargeTerms::default() };
-    if !terms.budgets.is_empty() {
-        return Ok(terms);
-    }
-    terms.default_limit = is_bound.then_some(MOST_EPSILON);
-    if is_month(owner.data_set()?.as_str()) {
-        let usual = list_limits(store).await?.get(DEFAULT_DATA_SET).copied();
-        terms.default_limit = usual.map(|limit| limit.min(MOST_EPSILON)).or(terms.default_limit);
-    }
-    Ok(terms)
-}
-
-/// Returns the budgets of the owner's decision that a run draws on.
-async fn load_budgets(owner: &OwnerRules, store: &Store) -> Result<Vec<RowBudget>, PartyError> {
-    let Some((budgets, level)) = owner.list_budgets()?.zip(owner.level()) else {
-        return Ok(Vec::new());
+    budgets: &DecidedBudgets,
+) -> Result<Vec<RowBudget>, PartyError> {
+    let epsilon = match owner.decision().and_then(|decision| decision.epsilon) {
+        Some(epsilon) => epsilon,
+        None => find_default_budget(store).await?,
     };
-    budgets.load(store, level.epsilon().min(owner.max_epsilon.unwrap_or(MOST_EPSILON))).await
+    budgets.load(store, epsilon).await
 }
 
 async fn find_excess_of_trainings(
@@ -137,10 +149,8 @@ async fn find_excess_of_trainings(
     store: &Store,
     trainings: u64,
 ) -> Result<Option<Rejection>, PartyError> {
-    let Some((budgets, most)) = owner.list_budgets()?.zip(owner.most_trainings()) else {
-        return Ok(None);
-    };
-    Ok(find_excess_trainings(store, &budgets, trainings, most).await?)
+    let Some(budgets) = owner.list_budgets()? else { return Ok(None) };
+    Ok(find_excess_trainings(store, &budgets, trainings).await?)
 }
 
 async fn find_excess_of_noise(
@@ -155,28 +165,23 @@ async fn find_excess_of_noise(
     }
 }
 
-/// Prices the cheapest job of a month as the gate does, and changes nothing. That job is one sealed training, or has
-/// epsilon 0.1 if the `owner` requires noise.
+/// Prices the cheapest job of a month as the gate does, and changes nothing. That job is one sealed training if the `owner`
+/// allows those, and otherwise has epsilon 0.1.
 ///
 /// # Errors
 /// [`PartyError::Refused`] with the code that the job would get; failures of the store.
 pub async fn check_month(owner: &OwnerRules, store: &Store) -> Result<(), PartyError> {
     owner.to_reading()?;
-    let data_set = owner.data_set()?;
-    if !owner.requires_noise() {
-        let excess = match owner.decision() {
-            Some(_) => find_excess_of_trainings(owner, store, 1).await?,
-            None => find_lost_trainings(store, data_set.as_str(), owner.most_trainings()).await?,
-        };
+    let Some(budgets) = owner.list_budgets()? else { return Ok(()) };
+    if owner.decision().is_some_and(|decision| decision.consents.contains(&Protection::Sealed)) {
+        let excess = find_excess_of_trainings(owner, store, 1).await?;
         return excess.map_or(Ok(()), |why| Err(why.into()));
     }
-    let limit = match owner.decision() {
-        Some(_) => None,
-        None => foresee_limit(store, owner.max_epsilon, &data_set).await?,
-    };
     let job = Hash([0; 32]);
-    let accountant = Accountant::new(limit, Some(data_set.clone()));
-    accountant.bind(job, load_terms(owner, store, true).await?);
+    let data_set = owner.data_set()?;
+    let accountant = Accountant::new(None, Some(data_set.clone()));
+    let budgets = load_budgets(owner, store, &budgets).await?;
+    accountant.bind(job, ChargeTerms { budgets, ..ChargeTerms::default() });
     let noise = NoiseSpec {
         unit: Unit::Record,
         mechanism: Mechanism::Gaussian,

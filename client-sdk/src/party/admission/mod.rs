@@ -11,13 +11,12 @@ mod tests;
 
 use std::sync::Arc;
 
-use quorate_protocols::job::{JobPackage, Manifest};
+use quorate_protocols::job::{JobPackage, Manifest, Protection};
 use quorate_protocols::rejection::{Code, Rejection};
 
 use self::gate::Gate;
 pub use self::gate::check_month;
 use self::rules::RULES;
-pub(super) use self::rules::check_verifiable;
 pub use self::table::check_month_table;
 use super::job::JoinedJob;
 use super::owner_rules::OwnerRules;
@@ -25,7 +24,8 @@ use super::package::load_package;
 use super::trusted::Trusted;
 use super::{Party, PartyCore, PartyError};
 use crate::api::Hex32;
-use crate::table_memory::{GivenTable, TableMemory};
+use crate::decision::is_approved;
+use crate::table_memory::TableMemory;
 
 /// A job that the owner's rules have accepted.
 #[derive(Clone)]
@@ -53,10 +53,21 @@ impl AdmittedJob {
 }
 
 impl<'a> Gate<'a> {
-    fn of(party: &'a PartyCore, owner: &'a OwnerRules, trusted: &'a Trusted) -> Self {
-        let (store, accountant) = (&party.store, &party.ledgers);
-        let authorities = trusted.authorities.len();
-        Self { party: &party.name, owner, minima: &trusted.minima, authorities, store, accountant }
+    fn of(
+        party: &'a PartyCore,
+        owner: &'a OwnerRules,
+        trusted: &'a Trusted,
+        job: &Manifest,
+    ) -> Self {
+        Self {
+            party: &party.name,
+            owner,
+            minima: &trusted.minima,
+            authorities: trusted.authorities.len(),
+            is_approved: is_approved(&party.folder, job.hash().into()),
+            store: &party.store,
+            accountant: &party.ledgers,
+        }
     }
 }
 
@@ -87,8 +98,8 @@ pub(super) async fn admit(
 }
 
 async fn judge(party: &PartyCore, manifest: &Manifest) -> Result<(), PartyError> {
-    let (owner, trusted) = (party.rules_for(&manifest.hash()), party.trusted());
-    let mut gate = Gate::of(party, &owner, &trusted);
+    let (owner, trusted) = (party.rules_for(manifest), party.trusted());
+    let mut gate = Gate::of(party, &owner, &trusted, manifest);
     let mut minima;
     if party.finished.contains(&manifest.hash().into()) {
         minima = trusted.minima.clone();
@@ -109,14 +120,14 @@ async fn judge(party: &PartyCore, manifest: &Manifest) -> Result<(), PartyError>
 }
 
 impl Party {
-    /// Whether this party may take part in a job: it is above its minimums and, where it names its
+    /// Whether this party may take part in a job: its policy allows it, it is above its minimums and, where it names its
     /// parties, names this one.
     ///
     /// # Errors
     /// [`Code::BelowMinima`], [`Code::UnknownParty`].
     pub fn accepts(&self, manifest: &Manifest) -> Result<(), Rejection> {
-        let (owner, trusted) = (self.inner.rules_for(&manifest.hash()), self.inner.trusted());
-        let stored = Gate::of(&self.inner, &owner, &trusted).describe_resumed();
+        let (owner, trusted) = (self.inner.rules_for(manifest), self.inner.trusted());
+        let stored = Gate::of(&self.inner, &owner, &trusted, manifest).describe_resumed();
         match rules::apply(RULES, &owner, manifest, &stored) {
             Ok(()) => trusted.minima.check(manifest),
             Err(PartyError::Refused(rejection)) => Err(rejection),
@@ -129,7 +140,7 @@ impl Party {
     /// accounts.
     ///
     /// # Errors
-    /// Those of [`Party::accepts`]; [`Code::BudgetSpent`], [`Code::BadManifest`]; failures of the
+    /// Those of [`Party::accepts`]; [`PartyError::NoConsent`], [`Code::BudgetSpent`], [`Code::BadManifest`]; failures of the
     /// store.
     pub async fn may_join(&self, manifest: &Manifest) -> Result<(), PartyError> {
         judge(&self.inner, manifest).await
@@ -137,22 +148,24 @@ impl Party {
 }
 
 impl JoinedJob<'_> {
-    /// Rejects the first contribution of a trainer that has gone around the owner's limits.
+    /// Rejects the first contribution of a trainer that has gone around the owner's policy. Such a trainer sends vectors of its
+    /// own choice, so it needs what they need.
     pub(super) async fn check_trainer(&self) -> Result<(), PartyError> {
-        let (owner, store) = (self.party.rules(), &self.party.store);
-        let is_counted = self.manifest.workload.count_sealed_trainings() > 0;
-        let has_gone_around = if self.machine.has_opened_sum() {
-            false
-        } else if is_counted && owner.most_trainings().is_some() {
-            !GivenTable::load(store, &self.id).await?.is_some_and(GivenTable::is_read)
-        } else {
-            let needs_reader = owner.decision().is_some()
-                || (self.manifest.workload.has_private_trees()
-                    && owner.own_schema().is_some_and(|own| own.find_customer().is_some()));
-            needs_reader && !TableMemory::has_mark(store, &self.id).await?
-        };
+        let (owner, store) = (self.party.rules_for(&self.manifest), &self.party.store);
+        let workload = &self.manifest.workload;
+        let has_customers = owner.own_schema().is_some_and(|own| own.find_customer().is_some());
+        let lacks_consent =
+            owner.decision().is_some_and(|own| !own.consents.contains(&Protection::Vectors));
+        let needs_reader = workload.schema().is_some()
+            && (lacks_consent || workload.has_private_trees() && has_customers);
+        if !needs_reader
+            || self.machine.has_opened_sum()
+            || TableMemory::has_mark(store, &self.id).await?
+        {
+            return Ok(());
+        }
         let why = "this party limits the use of its rows, but nothing has counted this job; use a \
                    CsvTrainer, or pass `remember` on to one";
-        if has_gone_around { Err(Rejection::new(Code::BelowMinima, why).into()) } else { Ok(()) }
+        Err(Rejection::new(Code::BelowMinima, why).into())
     }
 }

@@ -11,16 +11,25 @@
 use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::fedv;
 use quorate_protocols::internal::ForestLedger;
-use quorate_protocols::job::{AcceptancePolicy, Manifest};
-use quorate_protocols::policy::{Mechanism, Unit};
+use quorate_protocols::job::{AcceptancePolicy, Manifest, Protection};
+use quorate_protocols::policy::Unit;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::sealed::check_sealed_policy;
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{MAX_QUERIED, Schema, Workload, WorkloadKind};
+use quorate_protocols::workload::{MAX_QUERIED, Schema, Workload};
 
 use crate::learn::identifiers::refuse_identifiers;
 use crate::party::PartyError;
 use crate::party::owner_rules::OwnerRules;
+
+/// The owner's word on one job.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Approval {
+    Missing,
+    Given,
+    /// The party joined the job before every store had a policy, so the job ends by the rules under which it began.
+    BeforePolicy,
+}
 
 /// What a party's store says about a job.
 pub(super) struct StoredFacts {
@@ -29,6 +38,7 @@ pub(super) struct StoredFacts {
     pub(super) minima: AcceptancePolicy,
     /// How many authorities the party has.
     pub(super) authorities: usize,
+    pub(super) approval: Approval,
     /// Whether the store says that the party has joined the job. If no store was asked, the job is neither joined nor new.
     pub(super) has_joined: bool,
     /// Whether the party has not joined the job yet.
@@ -59,12 +69,9 @@ pub(super) struct Rule {
 
 pub(super) const RULES: &[Rule] = &[
     Rule { name: "O1", binds: Binds::AllJobs, check: require_own_name },
-    Rule { name: "O2", binds: Binds::AllJobs, check: require_sealed },
     Rule { name: "O3", binds: Binds::AllJobs, check: require_own_schema },
-    Rule { name: "O4", binds: Binds::AllJobs, check: require_verified },
+    Rule { name: "O4", binds: Binds::AllJobs, check: require_coarse_trees },
     Rule { name: "O5", binds: Binds::AllJobs, check: require_minimums },
-    Rule { name: "O6", binds: Binds::AllJobs, check: reject_rows_as_vectors },
-    Rule { name: "O7", binds: Binds::AllJobs, check: require_own_noise },
     Rule { name: "O8", binds: Binds::AllJobs, check: require_whole_customers },
     Rule { name: "O9", binds: Binds::NewJobs, check: reject_identifiers },
     Rule { name: "O10", binds: Binds::NewJobs, check: reject_replaced_trees },
@@ -76,6 +83,8 @@ pub(super) const RULES: &[Rule] = &[
     Rule { name: "O16", binds: Binds::AllJobs, check: require_known_forest },
     Rule { name: "O17", binds: Binds::AllJobs, check: require_authorities },
     Rule { name: "O18", binds: Binds::NewJobs, check: limit_queries },
+    // The owner is asked last, so only about a job that a consent lets run.
+    Rule { name: "O2", binds: Binds::AllJobs, check: require_consent },
 ];
 
 /// Returns the objection of the first of the `rules` that has one.
@@ -96,47 +105,9 @@ fn refuse(why: impl Into<String>) -> Verdict {
     Err(Rejection::new(Code::BelowMinima, why).into())
 }
 
-/// What a job takes from a party.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Input {
-    /// Rows, of which the party bounds what each one adds.
-    Table,
-    /// Numbers that may come from any rows.
-    Vectors,
-    /// Columns or accounts, under a protocol of their own.
-    Protocol,
-}
-
-fn find_input(job: &Manifest) -> Input {
-    use WorkloadKind::{
-        Audit, Average, Bayes, Boost, Evaluate, Payments, Stats, Sum, Train, Tree, Tune, Vertical,
-    };
-    match WorkloadKind::from(&job.workload) {
-        Train | Tree | Bayes | Stats | Boost | Tune | Evaluate | Audit => Input::Table,
-        Sum | Average => Input::Vectors,
-        Vertical | Payments => Input::Protocol,
-    }
-}
-
 /// Returns whether the party itself bounds all that it adds to a job with enough noise.
-pub(super) fn hides_party(job: &Manifest) -> bool {
+fn hides_party(job: &Manifest) -> bool {
     job.privacy.noise().is_some_and(|noise| noise.unit == Unit::Party) && job.hides_records()
-}
-
-/// Returns the factor on a job's rho at which its noise hides a row from all other parties, if it
-/// does.
-pub(super) fn find_own_noise_factor(job: &Manifest) -> Option<f64> {
-    job.privacy.noise().filter(|_| find_input(job) != Input::Protocol)?;
-    // The servers add the noise of private trees.
-    let Some(noise) = job.noise_of_parties() else { return Some(1.0) };
-    let shares = match (noise.mechanism, job.noise_divisor()) {
-        (Mechanism::Gaussian, shares) => shares,
-        (Mechanism::Laplace, 1) => 1,
-        // A share of a Laplace variable is mostly 0.
-        (Mechanism::Laplace, _) => return None,
-    };
-    // One row can turn a clipped vector around, which moves it by twice the clip.
-    Some(f64::from(shares) * if noise.unit == Unit::Party { 4.0 } else { 1.0 })
 }
 
 fn require_own_name(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
@@ -149,52 +120,41 @@ fn require_own_name(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Ver
     Err(Rejection::new(Code::UnknownParty, format!("{why} {name}: check --name")).into())
 }
 
-fn require_sealed(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    if owner.requires_sealing() { Ok(check_sealed_policy(job)?) } else { Ok(()) }
+fn require_consent(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
+    let missing = owner.list_missing_consents(job);
+    if missing.is_empty() || stored.approval != Approval::Missing {
+        return Ok(());
+    }
+    Err(PartyError::NoConsent { job: job.hash().into(), title: job.title.clone(), missing })
 }
 
-/// Rejects a job that goes beyond the owner's schema file.
+/// Returns whether the job trains sealed trees that the store must protect its rows from.
+fn is_guarded_sealing(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> bool {
+    job.protection() == Protection::Sealed
+        && !owner.allows_any_job()
+        && stored.approval != Approval::BeforePolicy
+}
+
+fn require_coarse_trees(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
+    if is_guarded_sealing(owner, job, stored) { Ok(check_sealed_policy(job)?) } else { Ok(()) }
+}
+
+/// Rejects a job over the table that goes beyond the owner's schema file, under a stored policy or with sealed trees.
 fn require_own_schema(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
-    let weight = job.workload.schema().and_then(Schema::find_weight).filter(|_| job.is_sealed());
-    let rule = match owner.requires_sealing() {
-        true if stored.is_new || job.is_sealed() || owner.decision().is_some() => {
-            "requires sealing"
-        }
-        // A weight column could make one row heavier than the noise, and so go around the limit.
-        false if stored.is_new && owner.most_trainings().is_some() && weight.is_some() => {
-            "limits its trainings"
-        }
-        _ => return Ok(()),
-    };
+    let is_sealed = is_guarded_sealing(owner, job, stored);
+    let schema = job.workload.schema().filter(|_| is_sealed || owner.decision().is_some());
+    let Some(schema) = schema else { return Ok(()) };
     let fault = match owner.own_schema() {
-        Some(_) if job.is_payments() => {
-            Some("a payments job reads columns that its schema file does not declare".into())
-        }
         Some(own) => find_aimed_schema(own, &job.workload),
-        None => weight.map(|(name, _)| {
-            format!("has no schema file (--schema) that declares the weight {name:?}")
+        // A weight column could make one row heavier than the noise.
+        None => Schema::find_weight(schema).filter(|_| is_sealed).map(|(name, _)| {
+            format!("it has no schema file (--schema) that declares the weight {name:?}")
         }),
     };
     fault.map_or(Ok(()), |fault| {
-        refuse(format!("this party {rule}, but {fault}; ask for a job with the agreed schema"))
-    })
-}
-
-fn require_verified(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    Ok(check_verifiable(owner, job)?)
-}
-
-/// Rejects a job whose totals can have no tags, if the owner requires them.
-pub(in crate::party) fn check_verifiable(
-    owner: &OwnerRules,
-    job: &Manifest,
-) -> Result<(), Rejection> {
-    if job.is_verifiable() {
-        return Ok(());
-    }
-    owner.check_unverified(match job.is_sealed() {
-        true => "the servers of edition 5 do not check each other; ask for trees without an edition, from upgraded services",
-        false => "only checked trees and sums under pad, rlwe or ddh-mcfe have them",
+        refuse(format!(
+            "this party keeps jobs to its schema, but {fault}; ask for a job with the agreed schema"
+        ))
     })
 }
 
@@ -202,43 +162,9 @@ fn require_minimums(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Ver
     Ok(if stored.is_new { stored.minima.check(job) } else { stored.minima.check_running(job) }?)
 }
 
-/// Rejects a job of vectors that could send row r of a table in round r.
-///
-/// # Security
-/// With the unit `record`, the creator only declares how much a row adds. Under a decision, nothing
-/// says which rows are behind a vector, and so which budget pays.
-fn reject_rows_as_vectors(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    let is_named = owner.vector_kinds.contains(&WorkloadKind::from(&job.workload));
-    if find_input(job) != Input::Vectors {
-        Ok(())
-    } else if owner.decision().is_some() {
-        refuse(
-            "this party's decision admits only jobs over the columns of its schema, but the job \
-             would sum single rows or other vectors; use a party without a decision for it",
-        )
-    } else if owner.auto_join && owner.requires_sealing() && !hides_party(job) && !is_named {
-        refuse(
-            "it would sum single rows of your file, although this party requires sealing; if the \
-             file holds vectors, allow this kind of job with --allow-job",
-        )
-    } else {
-        Ok(())
-    }
-}
-
-fn require_own_noise(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    let has_noise = job.privacy.noise().is_some();
-    if !owner.counts_own_noise() || !has_noise || find_own_noise_factor(job).is_some() {
-        return Ok(());
-    }
-    refuse(
-        "this party counts only noise that holds against all other parties, and its share of this \
-         job's noise hides no row; ask for private trees, or for the mechanism gaussian",
-    )
-}
-
 fn require_whole_customers(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    let Some(schema) = owner.own_schema() else { return Ok(()) };
+    let reads_rows = !matches!(job.protection(), Protection::Vectors | Protection::Payments);
+    let Some(schema) = owner.own_schema().filter(|_| reads_rows) else { return Ok(()) };
     let Some(column) = schema.find_customer() else { return Ok(()) };
     let fault = if schema.reads_customers(&job.workload) {
         "the job reads that column; ask for a job without it"
@@ -266,11 +192,11 @@ fn require_known_starting_model(
     job: &Manifest,
     stored: &StoredFacts,
 ) -> Verdict {
-    if !owner.requires_sealing() || !stored.has_unknown_start || job.workload.has_private_trees() {
+    if !stored.has_unknown_start || !is_guarded_sealing(owner, job, stored) {
         return Ok(());
     }
     refuse(
-        "this party requires sealing, but the job continues from a model that the party has not \
+        "the job continues from sealed trees that this party has not \
          trained, which could single out a row; ask for a training from the start",
     )
 }
@@ -293,9 +219,16 @@ fn require_budget(_: &OwnerRules, _: &Manifest, stored: &StoredFacts) -> Verdict
     stored.beyond_limit.clone().map_or(Ok(()), |rejection| Err(rejection.into()))
 }
 
-/// Rejects exact counts that would show this party's own to the only other one.
+/// Rejects exact counts or a sum of vectors that would show this party's own to the only other one.
+///
+/// # Security
+/// Noise with the unit `record` hides no vector, because the creator only declares how much a row adds.
 fn reject_lone_party(owner: &OwnerRules, job: &Manifest, _: &StoredFacts) -> Verdict {
-    match job.shows_lone_party() && !owner.is_seen_alone() {
+    let shows_vector = job.protection() == Protection::Vectors
+        && job.noise_divisor() < 2
+        && !hides_party(job)
+        && !owner.allows_any_job();
+    match (shows_vector || job.shows_lone_party()) && !owner.is_seen_alone() {
         true => Err(PartyError::SeenAlone { title: job.title.clone() }),
         false => Ok(()),
     }
@@ -317,12 +250,11 @@ fn require_named_key_holder(owner: &OwnerRules, job: &Manifest, _: &StoredFacts)
     }
 }
 
-fn require_known_forest(owner: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
+fn require_known_forest(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
     // A key holder has trained nothing, and the authority books its job's limit.
     let is_holder = matches!(&job.workload, Workload::Payments(spec) if spec.find_key_holder() == Some(&stored.party));
     let Some(forest) = stored.forest.as_ref().filter(|_| !is_holder) else { return Ok(()) };
-    let requires_noise = stored.minima.require_noise || owner.requires_sealing();
-    Ok(ForestLedger::admit(forest.as_ref(), job, requires_noise)?)
+    Ok(ForestLedger::admit(forest.as_ref(), job, stored.minima.require_noise)?)
 }
 
 /// # Security

@@ -1,8 +1,5 @@
 //! Applies the owner's rules that need the party's file.
 //!
-//! For sums and averages, a table is any file with a header or a `--schema`. With `--require-sealed`, `--auto-join` skips these
-//! jobs for other files too, unless their noise has the unit `party` or `--allow-job` names their kind.
-//!
 //! # Security
 //! Only the names of the columns decide before the party enters a job. Rules on rows follow
 //! afterwards, so that nobody sees how long the table takes to read.
@@ -13,13 +10,11 @@ use std::sync::Arc;
 use quorate_models::internal::{
     Expectations, InputCheck, KeyRule, PaymentRules, Remark, find_scaling_fault,
 };
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::text::quote;
-use quorate_protocols::workload::{ColumnRole, Schema, Workload, WorkloadKind};
+use quorate_protocols::workload::{ColumnRole, Schema, Workload};
 
-use super::gate::Gate;
-use super::rules::hides_party;
 use crate::api::Hex32;
 use crate::learn::LearnError;
 use crate::party::data::{JobInput, NoColumn};
@@ -34,6 +29,7 @@ use crate::ports::compute;
 use crate::store::Store;
 use crate::table::VectorFile;
 use crate::table_memory::PlannedMonth;
+use crate::trainer::TABLE_AS_VECTORS;
 
 /// A party's table on its way into one job, after the check of its columns.
 pub(in crate::party) struct TableCheck<'a> {
@@ -50,7 +46,7 @@ impl<'a> TableCheck<'a> {
         manifest: &'a Manifest,
         mut source: DataSource,
     ) -> anyhow::Result<Self> {
-        let owner = party.rules_for(&manifest.hash());
+        let owner = party.rules_for(manifest);
         owner.to_reading()?.apply(&mut source.options, &mut source.own);
         if manifest.is_payments()
             && load_rules(&party.store, manifest).await? == PaymentRules::Current
@@ -78,7 +74,6 @@ impl<'a> TableCheck<'a> {
         self.check_roles().await?;
         let Self { party, owner, manifest, source } = self;
         let memory = party.memory(manifest).await?;
-        let is_new = memory.as_ref().is_some_and(|memory| !memory.is_resumed);
         let limit = Some(source.most_lost).filter(|share| share.is_finite());
         let mut read = source.read_with(&party.name, manifest, memory).await?;
         if let (JobInput::Payments(file), Workload::Payments(spec)) = (&read.0, &manifest.workload)
@@ -106,14 +101,6 @@ impl<'a> TableCheck<'a> {
             check.compare(table, &block.columns, &Expectations::new(), &schema);
             check.enforce(|_| limit)?;
         }
-        // Without a decision, only the rows show which months pay.
-        if is_new
-            && owner.decision().is_none()
-            && let Some(why) =
-                Gate::of(party, &owner, &party.trusted()).find_excess(manifest).await?
-        {
-            return Err(PartyError::from(why).into());
-        }
         Ok(read)
     }
 }
@@ -131,9 +118,8 @@ pub async fn check_month_table(
     let month = PlannedMonth {
         name: owner.data_set()?.to_string(),
         reading: owner.to_reading()?,
-        has_noise: owner.requires_noise(),
+        has_noise: owner.decision().is_some_and(|own| !own.consents.contains(&Protection::Sealed)),
         is_seen_alone: owner.is_seen_alone(),
-        most_trainings: owner.most_trainings(),
     };
     month.reading.apply(&mut source.options, &mut source.own);
     let file = owner.own_schema().map(|schema| schema.file.adapted()).unwrap_or_default();
@@ -145,7 +131,7 @@ pub async fn check_month_table(
 }
 
 /// Rejects a job that would take the rows of a table for vectors. A table is a file with a header or
-/// a schema.
+/// a schema, unless the owner selects its columns.
 ///
 /// # Security
 /// Such a job sends row r in round r. Its noise proves nothing, because with the unit `record` the
@@ -156,13 +142,7 @@ pub(super) async fn reject_table_as_vectors(
     source: &DataSource,
 ) -> anyhow::Result<()> {
     let Some(dim) = manifest.workload.vector_len() else { return Ok(()) };
-    let required = match owner.requires_sealing() {
-        true => "sealing",
-        false if owner.requires_noise() && !hides_party(manifest) => "noise",
-        false => return Ok(()),
-    };
-    let is_named = owner.vector_kinds.contains(&WorkloadKind::from(&manifest.workload));
-    if is_named || !source.options.vector.is_empty() {
+    if !source.options.vector.is_empty() {
         return Ok(());
     }
     let source = source.clone();
@@ -170,14 +150,10 @@ pub(super) async fn reject_table_as_vectors(
         Some(file) => VectorFile::open(file, &source.options, dim)?.has_names(),
         None => Ok(true),
     };
-    if owner.own_schema().is_none() && !compute(has_names).await?? {
+    if owner.schema.is_none() && !compute(has_names).await?? {
         return Ok(());
     }
-    let why = format!(
-        "this party requires {required}, but the job would sum single rows of its table; if the \
-         file holds vectors, allow this kind of job with --allow-job"
-    );
-    Err(PartyError::from(Rejection::new(Code::BelowMinima, why)).into())
+    Err(NoColumn(TABLE_AS_VECTORS.to_owned()).into())
 }
 
 fn opens_sums(job: &Manifest) -> bool {

@@ -350,7 +350,7 @@ pub(crate) fn train_in_clear(
         let label = Label(hash_parts("quorate/trial/1", &[&round.to_le_bytes()]).0);
         if let Some(noise) = job.noise_of_parties() {
             let (parts, room, mut rng) =
-                (job.noise_divisor(), word_room(job, round), ChaCha20Rng::from_seed(label.0));
+                (job.count_noise_shares(), word_room(job, round), ChaCha20Rng::from_seed(label.0));
             let scale = round_scale(workload, noise, round, parts);
             for _ in banks {
                 add_share(noise.mechanism, scale, parts, room, &mut rng, &mut sum.body)

@@ -210,7 +210,7 @@ impl NoisyRetraining {
             data_set,
         };
         let job = JobSpec::of_training(title, parties, self.0);
-        JobSpec { quorum: parties, privacy: Some(privacy), ..job }
+        JobSpec { quorum: parties, privacy: Some(privacy), shared_noise: Some(true), ..job }
     }
 }
 

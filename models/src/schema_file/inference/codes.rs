@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use super::infer::SENT_LEVEL_ROWS;
 use crate::remark::{Remark, RemarkKind};
+use crate::table::schema_cells::is_padded;
 use crate::table::words::spell_fraction;
 use crate::table::{Cell, Table, canonical};
 
@@ -14,7 +15,7 @@ const CODE_WORDS: [&str; 11] =
 /// Amounts have more values than this, and a second spelling of one means nothing.
 const MOST_VERSIONS: usize = 200;
 
-fn has_code_name(name: &str) -> bool {
+pub(super) fn has_code_name(name: &str) -> bool {
     let last = name.rsplit(|c: char| !c.is_alphabetic()).find(|word| !word.is_empty());
     let last = last.unwrap_or_default();
     let hump = last.rfind(char::is_uppercase).and_then(|at| last.get(at..));
@@ -23,11 +24,7 @@ fn has_code_name(name: &str) -> bool {
 
 fn list_padded_rows(table: &Table, position: usize) -> impl Iterator<Item = usize> {
     (0..table.rows()).filter(move |row| match table.cell(*row, position) {
-        Cell::Text(text) => {
-            text.starts_with('0')
-                && text.bytes().all(|byte| byte.is_ascii_digit())
-                && text.bytes().any(|byte| byte != b'0')
-        }
+        Cell::Text(text) => is_padded(text),
         _ => false,
     })
 }

@@ -31,7 +31,7 @@ use crate::table::{
 pub const RESERVED: [&str; 2] = ["id", "fold"];
 
 /// What pandas calls an index without a name in a file; it never shows it as a column.
-const HIDDEN_INDEX: &str = "__index_level_";
+pub(super) const HIDDEN_INDEX: &str = "__index_level_";
 
 /// What R, databases and libraries of tables call the numbers of the rows, as [`name_key`] has it.
 const ROW_NUMBERS: [&str; 9] =
@@ -127,14 +127,14 @@ impl InferredColumns {
 }
 
 /// Why a column is no feature: the cause, and the same in words.
-type Omission = (OmissionCause, String);
+pub(super) type Omission = (OmissionCause, String);
 
 /// What is said of a number's range.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RangeRequest {
     /// As close as the data: mean and extremes.
     Close,
-    /// Wide and round, and no rare level: nothing that a single row shows.
+    /// Wide and round, and no rare level. One row can still decide it.
     Sent,
 }
 
@@ -591,7 +591,7 @@ pub(crate) fn describe_unlabelled(table: &Table, target: &str, rows: usize) -> O
 }
 
 /// The distinct values of a column with their rows, each in its most frequent spelling.
-struct Spellings(Vec<(String, usize)>);
+pub(super) struct Spellings(pub(super) Vec<(String, usize)>);
 
 impl Spellings {
     /// `keep` returns the spelling of a text that must not be shortened.
@@ -613,6 +613,11 @@ impl Spellings {
                 Cell::Number(_) => *written.entry(table.spell(row, column)).or_insert(0) += 1,
             }
         }
+        Self::merge(written, keep)
+    }
+
+    /// Merges the `written` texts that mean the same.
+    pub(super) fn merge(written: HashMap<String, usize>, keep: fn(&str) -> Option<String>) -> Self {
         let mut alike: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
         let is_boolean = crate::table::are_truths(written.keys().map(String::as_str));
         let written: Vec<_> =
@@ -903,12 +908,11 @@ impl RangeSearch<'_> {
         }
         // Rows that were sorted by the target have numbers that tell it, and those of joined tables
         // occur twice.
-        let key = name_key(&self.table.header()[position]);
-        // `ROW_NUMBER() OVER (...)`
-        let key = key.split_once("()").map_or(key.as_str(), |(function, _)| function);
-        if key.starts_with("unnamed:0") || ROW_NUMBERS.contains(&key) {
+        if names_row_numbers(&self.table.header()[position]) {
             return Some("it contains row numbers");
         }
+        let key = name_key(&self.table.header()[position]);
+        let key = key.as_str();
         let rising = values.is_sorted_by(|a, b| a < b) || values.is_sorted_by(|a, b| a > b);
         values.sort_by(f64::total_cmp);
         let distinct = values.windows(2).all(|pair| pair[0] != pair[1]);
@@ -931,6 +935,14 @@ impl RangeSearch<'_> {
             || ["_id", "number", "nummer"].iter().any(|end| name.ends_with(end));
         named.then_some("it identifies the rows: each row has a different number")
     }
+}
+
+/// Returns whether programs give this name to the numbers of the rows.
+pub(super) fn names_row_numbers(name: &str) -> bool {
+    let key = name_key(name);
+    // `ROW_NUMBER() OVER (...)`
+    let key = key.split_once("()").map_or(key.as_str(), |(function, _)| function);
+    key.starts_with("unnamed:0") || ROW_NUMBERS.contains(&key)
 }
 
 /// Returns the numbers of a column, without the missing ones.

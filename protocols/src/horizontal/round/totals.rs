@@ -22,7 +22,7 @@ use super::authority::Directory;
 use super::bound::derive_shared_key;
 use super::encapsulation::check_suite;
 use super::messages::{ResultRecord, RoundFields};
-use crate::checks::{Check, LaterCheck, holds};
+use crate::checks::{Check, holds};
 use crate::job::{AuthorityKey, Manifest, RosterEntry};
 use crate::postcard_body;
 use crate::rejection::{Code, Rejection};
@@ -44,12 +44,6 @@ impl Manifest {
     #[must_use]
     pub const fn allows_tags(&self) -> bool {
         self.appends_tags() || self.is_checked()
-    }
-
-    /// Returns whether a party that requires verified results can take part (R21).
-    #[must_use]
-    pub fn is_verifiable(&self) -> bool {
-        self.allows_tags() || self.is_sealed() && LaterCheck::RequireChecked.is_disabled()
     }
 
     /// Returns whether a polynomial's value follows the vectors of a tagged attempt.
@@ -98,7 +92,7 @@ pub struct TagKeyShare {
     /// The share's hash, which shows the party that it has decrypted with the right key.
     pub commitment: Hash,
     pub covered: [u8; 32],
-    /// Whether every round of the job has a tag. Only jobs that an earlier release has approved may lack one.
+    /// Nothing reads this field. Stored shares have it.
     pub requires_tags: bool,
 }
 postcard_body!(TagKeyShare, "quorate/tag-key-share/1");
@@ -122,7 +116,6 @@ impl TagKeyShare {
         (me, identity): (&Name, &Identity),
         directory: &dyn Directory,
         party: &Name,
-        requires_tags: bool,
     ) -> Result<Signed<Self>, Rejection> {
         let own = manifest.authority(me).filter(|own| own.exchange == identity.exchange_key());
         let own = own.ok_or_else(|| {
@@ -136,7 +129,7 @@ impl TagKeyShare {
         let (job, key) = (manifest.hash(), derive_shared_key(manifest, identity, own, &entry)?);
         let share = derive_share(identity, &job);
         let covered = *cover_share(&key, &job, share.expose()).expose();
-        let body = Self { job, entry, commitment: commit(&share), covered, requires_tags };
+        let body = Self { job, entry, commitment: commit(&share), covered, requires_tags: true };
         Ok(Signed::sign(body, identity).signed().clone())
     }
 

@@ -35,7 +35,6 @@ pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 use crate::checks::{Check, is_disabled};
 use crate::job::{AuthorityKey, Manifest};
 use crate::payload::OpenedSum;
-use crate::policy::MOST_EPSILON;
 use crate::rejection::{Code, Rejection};
 use crate::security_properties::{Guarantee, SecurityProperties};
 
@@ -146,46 +145,24 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
         }
         return spec.find_sealed_fault(manifest.max_parties).map_or(Ok(()), bad);
     }
-    bad(format!("cannot seal the trees; {}, or set sealed = false", remedies.join(", and ")))
-}
-
-/// Returns whether a job grows boosted trees from sums that give rows away.
-#[must_use]
-pub fn has_exact_trees(manifest: &Manifest) -> bool {
-    manifest.workload.has_boosted_trees() && !manifest.is_sealed() && !manifest.has_enough_noise()
+    bad(format!("cannot seal the trees; {}", remedies.join(", and ")))
 }
 
 /// What sealed trees without noise in their values reveal.
 pub const EXACT_VALUES_REVEAL: &str = "these sealed trees have edition 5, whose values carry no noise, so a party that \
     invents rows can rebuild the others' rows of a rare class, such as frauds";
 
-/// Rejects a job that could reveal single rows of a party's table.
+/// Rejects sealed trees whose settings could show single rows. Private trees need no such check.
 ///
 /// # Errors
-/// [`Code::BelowMinima`] unless the job reads no table, has noise that hides records, or trains sealed trees that are coarse enough.
+/// [`Code::BelowMinima`] with the setting.
 pub fn check_sealed_policy(manifest: &Manifest) -> Result<(), Rejection> {
-    let workload = &manifest.workload;
-    let fault = match workload.find_sealed(0) {
-        Some((spec, _)) if spec.is_private() => match manifest.has_enough_noise() {
-            true => return Ok(()),
-            false => format!("the job's epsilon is over {MOST_EPSILON}; ask for a lower one"),
-        },
-        Some((spec, first)) => match spec.find_fine_setting(first) {
-            Some(fault) => fault,
-            None => return Ok(()),
-        },
-        None if matches!(workload, crate::workload::Workload::Vertical(_)) => {
-            "a vertical job has no noise for the columns; take part without that requirement"
-                .to_owned()
+    let sealed = manifest.workload.find_sealed(0).filter(|(spec, _)| !spec.is_private());
+    match sealed.and_then(|(spec, first)| spec.find_fine_setting(first)) {
+        Some(fault) if !is_disabled(Check::SealedPolicy) => {
+            let why = format!("this party's consent does not cover these sealed trees: {fault}");
+            Err(Rejection::new(Code::BelowMinima, why))
         }
-        None if manifest.scores_payments() => return Ok(()),
-        None if workload.vector_len().is_some() || manifest.has_enough_noise() => return Ok(()),
-        None => {
-            "the job opens exact sums over the table; ask for sealed trees or for noise".to_owned()
-        }
-    };
-    if is_disabled(Check::SealedPolicy) {
-        return Ok(());
+        _ => Ok(()),
     }
-    Err(Rejection::new(Code::BelowMinima, format!("this party requires sealing, but {fault}")))
 }

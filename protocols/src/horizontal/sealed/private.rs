@@ -26,7 +26,7 @@ impl Manifest {
     /// What a running job with too few cases should do.
     #[doc(hidden)]
     pub const CANCEL_ADVICE: &str = "To save the rest of the budget, cancel the job (quorate job cancel); \
-        then use more months or parties, or sealed trees";
+        then use more months or parties";
 
     /// Returns why so many rows of the rarer class are too few for new private trees, if they are.
     #[doc(hidden)]

@@ -640,7 +640,7 @@ impl Summed for BoostSpec {
 
     fn noise_fault(&self, noise: &NoiseSpec) -> Option<&'static str> {
         if self.is_sealed() && !self.is_private() {
-            return Some("sealed trees take no [privacy]; remove it, or set sealed = false");
+            return Some("sealed trees have no epsilon; for private trees, remove sealed");
         }
         if noise.unit == Unit::Party {
             return Some("trees hide records, not parties");

@@ -197,7 +197,7 @@ impl BoostSpec {
     pub(super) fn check_sealed(&self) -> Result<(), WorkloadError> {
         if self.splits != Splits::Best {
             return Err(WorkloadError::Missing(
-                "sealed trees require splits = \"best\"; remove splits, or set sealed = false",
+                "sealed trees require splits = \"best\"; remove splits",
             ));
         }
         real("l2 of sealed trees", self.l2, 1e-3, 1e6)?;

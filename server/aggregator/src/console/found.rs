@@ -93,15 +93,6 @@ pub(super) async fn lines(aggregator: &Aggregator, job: &Hash) -> Answer<Vec<Str
     Ok(lines)
 }
 
-/// Returns what a job reveals if it trains exact trees without noise.
-pub(super) async fn describe_exact_trees(aggregator: &Aggregator, job: &Hash) -> Option<String> {
-    let describe = |machine: &AggregatorJob| {
-        let manifest = machine.manifest();
-        quorate_protocols::sealed::has_exact_trees(manifest).then(|| manifest.workload.tells())
-    };
-    aggregator.driver.read(job, describe).await.ok().flatten()
-}
-
 /// Whether [`lines`] returns any.
 pub(super) async fn has_lines(aggregator: &Aggregator, job: &Hash) -> bool {
     let tells = |machine: &AggregatorJob| {

@@ -371,8 +371,7 @@ async fn show(
     // A shared store has no entries.
     let entries =
         cosigning::list_entries(&aggregator, &job, pages::ROUNDS).await.unwrap_or_default();
-    let revealed = found::describe_exact_trees(&aggregator, &job).await;
-    Ok(Html(pages::job(&principal, &status, (&rounds, &entries, &result), revealed.as_deref())))
+    Ok(Html(pages::job(&principal, &status, (&rounds, &entries, &result))))
 }
 
 /// Renders the model of a finished training, or else the newest quality and the link to a result.

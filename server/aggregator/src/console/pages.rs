@@ -213,7 +213,6 @@ pub(super) fn job(
     principal: &Principal,
     job: &JobStatus,
     (rounds, entries, result): (&[RoundReport], &[ResultEntry], &str),
-    revealed_by_exact_trees: Option<&str>,
 ) -> String {
     let mut main =
         format!("<h1><bdi>{}</bdi></h1><p><code>{}</code></p>", Escaped(&job.title), job.job);
@@ -232,14 +231,7 @@ pub(super) fn job(
         time(job.created_ms),
         job.floor
     );
-    if let Some(revealed) = revealed_by_exact_trees {
-        let _ = write!(
-            main,
-            "<p class=\"note\">This job trains exact trees, which reveal {}. To get sealed trees, create a job with \
-             <code>sealed = true</code>.</p>",
-            Escaped(revealed)
-        );
-    }
+    let _ = write!(main, "<p class=\"note\">Protection: {}.</p>", Escaped(&job.protection_text));
     main.push_str(result);
     parties(&mut main, job);
     // Creators may not read the audit log.

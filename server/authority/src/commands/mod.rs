@@ -59,7 +59,7 @@ struct AuthorityService {
     #[arg(long)]
     require_privacy: bool,
     /// Maximum total epsilon of each data set at this authority. The store remembers it. Until it is set, jobs stop at 10.
-    /// While the flag is given, the authority also rejects jobs without noise.
+    /// While the flag is given, the authority also rejects jobs without noise. With `inf`, it has no budget, and accepts them.
     #[arg(long, value_name = "EPSILON", value_parser = parse_epsilon, requires = "accounts")]
     max_epsilon: Option<f64>,
     /// Data set that jobs with noise may name. Can be repeated. Use one name for all data of the same parties, because
@@ -135,7 +135,7 @@ fn aggregator_at(text: &str) -> Result<AggregatorLocation, String> {
 
 fn parse_epsilon(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
-        Ok(epsilon) if epsilon.is_finite() && epsilon > 0.0 => Ok(epsilon),
+        Ok(epsilon) if epsilon > 0.0 => Ok(epsilon),
         _ => Err("epsilon must be a positive number".to_owned()),
     }
 }

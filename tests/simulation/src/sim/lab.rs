@@ -225,8 +225,7 @@ impl Lab {
     pub fn tag_shares(&self, party: usize) -> Vec<Signed<TagKeyShare>> {
         let party = &self.parties[party].entry.party;
         let issue = |keys: &AuthorityKeys| {
-            TagKeyShare::issue(&self.manifest, (&keys.name, &keys.identity), keys, party, true)
-                .unwrap()
+            TagKeyShare::issue(&self.manifest, (&keys.name, &keys.identity), keys, party).unwrap()
         };
         self.authorities.iter().map(issue).collect()
     }

@@ -214,11 +214,10 @@ fn a_share_that_no_authority_signed() -> Result<(), String> {
     expect("another party's shares", combine(&lab.tag_shares(1)), Some(Code::BadKey))?;
     stolen[..32].fill(9);
     let thief = (&authority.name, &Identity::from_bytes(&stolen));
-    shares[1] =
-        TagKeyShare::issue(&lab.manifest, thief, authority, &party.entry.party, true).unwrap();
+    shares[1] = TagKeyShare::issue(&lab.manifest, thief, authority, &party.entry.party).unwrap();
     expect("an unsigned share", combine(&shares), Some(Code::BadKey))?;
     let own = (&authority.name, &authority.identity);
-    let asked = TagKeyShare::issue(&lab.manifest, own, authority, &name("aggregator"), true);
+    let asked = TagKeyShare::issue(&lab.manifest, own, authority, &name("aggregator"));
     expect("a share for a stranger", asked, Some(Code::UnknownParty))
 }
 

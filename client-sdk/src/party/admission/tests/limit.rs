@@ -23,14 +23,14 @@ const STEPS: &str = "rounds = 2\nmax_rows = 1000\nmodel.logistic.l2 = 0.001
     steps = { unit = 'record', clip = 1.0, learning_rate = 1.0, momentum = 0.0 }
     local = { epochs = 1, batch = 0, learning_rate = 1.0, prox_mu = 0.0 }";
 /// The rules that the limit needs. At a private bank, some of the others repeat them.
-const NEEDED: [&str; 5] = ["O2", "O6", "O7", "O8", "O13"];
+const NEEDED: [&str; 3] = ["O2", "O8", "O13"];
 
 /// A part of the accounting that a test breaks.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Mutant {
     None,
-    /// A job pays as if the other parties' noise counted.
-    SharedNoise,
+    /// A job whose noise hides a party pays as if it hid a row.
+    PartyAsRow,
     /// Only the last month of a window pays.
     LastMonth,
     /// A period that the job names pays.
@@ -52,7 +52,8 @@ fn pick<T: Copy>(rng: &mut ChaCha20Rng, options: &[T]) -> T {
 }
 
 fn draw_job(rng: &mut ChaCha20Rng, number: usize) -> Result<Manifest, Rejection> {
-    let with_schema = |kind: &str, keys| format!("[{kind}]\n{keys}\n[{kind}.schema]\n{SCHEMA}");
+    let with_schema =
+        |kind: &str, keys: &str| format!("[{kind}]\n{keys}\n[{kind}.schema]\n{SCHEMA}");
     let table = match rng.next_u32() % 16 {
         0 => return read_job(&read_example("vertical.toml")),
         1 => return read_job(&read_example("payments.toml").replace("bank05", "bureau")),
@@ -64,6 +65,7 @@ fn draw_job(rng: &mut ChaCha20Rng, number: usize) -> Result<Manifest, Rejection>
         7 => with_schema("stats", ""),
         8 => with_schema("evaluate", "score = 'amount'"),
         9 => with_schema("train", STEPS),
+        12 | 13 => with_schema("train", &STEPS.replace("record", "party")),
         10 => format!("[tune.boost.schema]\n{SCHEMA}"),
         11 => with_schema("boost", "trees = 2\ndepth = 2\nsplits = 'random'"),
         _ => with_schema("boost", "trees = 2\ndepth = 2"),
@@ -76,12 +78,13 @@ fn draw_job(rng: &mut ChaCha20Rng, number: usize) -> Result<Manifest, Rejection>
     let noise = format!(
         "privacy = {{ data_set = '{data_set}', epsilon = {epsilon:.3}, clip = 1.0{more} }}"
     );
-    let (format, parties) = (pick(rng, &[1, 2, 2]), pick(rng, &[3, 4, 6]));
+    let parties = pick(rng, &[3, 4, 6]);
+    let shared = format!("shared_noise = true\n{noise}");
     read_job(&format!(
-        "format = {format}\ntitle = '{number}'\nmax_parties = {parties}\nquorum = {parties}\n\
+        "title = '{number}'\nmax_parties = {parties}\nquorum = {parties}\n\
          colluders = {}\n{}\n{table}",
         pick(rng, &[0, 1]),
-        pick(rng, &[&noise, &noise, &noise, &noise, ""]),
+        pick(rng, &[&noise, &noise, &noise, &noise, &shared, "exact = true"]),
     ))
 }
 
@@ -99,7 +102,10 @@ fn count_rho(job: &Manifest, rows: f64) -> f64 {
     if job.workload.has_private_trees() {
         return stated;
     }
-    let shares = job.quorum.max(job.k_min + job.colluders) - job.colluders - 1;
+    let shares = match job.version {
+        Manifest::WHOLE_NOISE_VERSION => 1,
+        _ => job.quorum.max(job.k_min + job.colluders) - job.colluders - 1,
+    };
     let reach = if noise.unit == Unit::Party { 2.0 } else { rows };
     match noise.mechanism {
         Mechanism::Laplace if shares > 1 => f64::INFINITY,
@@ -136,15 +142,16 @@ fn draw_owner(rng: &mut ChaCha20Rng, seed: u64, mutant: Mutant) -> OwnerRules {
         since: if mutant == Mutant::FreshStart { "2025-12" } else { "2026-06" }.to_owned(),
     });
     let customer = if seed.is_multiple_of(2) { "" } else { "customer = 'card'\n" };
-    let (level, schema) = (Level::Private { epsilon: LIMIT }, format!("{customer}{SCHEMA}"));
+    let schema = Some(format!("{customer}{SCHEMA}"));
     let names = ["2026-02", "2026-03", "2026-04", "2026-06", "2026-6", "default", "other"];
     let flags = set_flags(|owner| {
         owner.data_set = Some(name(pick(rng, &names)));
-        owner.max_epsilon = pick(rng, &[None, None, Some(3.0), Some(100.0)]);
+        owner.auto_join = true;
         owner.seen_alone = pick(rng, &[false, true]);
-        owner.vector_kinds = vec![WorkloadKind::Sum, WorkloadKind::Average];
     });
-    flags.under(Some(Decision { level, schema, months })).unwrap()
+    // The first store has the default policy, under which an owner who names no job gives no vectors.
+    let decision = (seed > 0).then(|| Decision { schema, months, ..Decision::private(LIMIT) });
+    flags.under(decision).unwrap()
 }
 
 /// Charges all rounds of a job, and returns whether the budgets have paid.
@@ -179,6 +186,7 @@ async fn offer_jobs(rules: &[Rule], mutant: Mutant) -> Result<(BTreeSet<String>,
                 owner: &owner,
                 minima,
                 authorities: 1,
+                is_approved: false,
                 store: &store,
                 accountant,
             };
@@ -187,7 +195,7 @@ async fn offer_jobs(rules: &[Rule], mutant: Mutant) -> Result<(BTreeSet<String>,
             }
             let mut terms = gate.find_terms(job).await.unwrap();
             match mutant {
-                Mutant::SharedNoise => terms.factor = Some(1.0),
+                Mutant::PartyAsRow => terms.factor = Some(1.0),
                 Mutant::LastMonth => terms.budgets = Vec::from_iter(terms.budgets.pop()),
                 Mutant::JobsName => {
                     terms.budgets.truncate(1);
@@ -228,8 +236,7 @@ async fn no_sequence_of_jobs_takes_a_row_above_the_limit() {
 fn undated_jobs_count_for_earlier_months_and_for_those_that_have_not_begun() {
     let (column, since) = ("day".to_owned(), "2025-06".to_owned());
     let months = Some(MonthlyBudgets { column, order: None, window: 1, since });
-    let decision =
-        Decision { level: Level::Private { epsilon: LIMIT }, schema: String::new(), months };
+    let decision = Decision { months, ..Decision::private(LIMIT) };
     let budgets = decision.list_budgets(&name("2025-06")).unwrap();
     let counts = ["2025-06", "2025-07", "2099-01"].map(|month| budgets.overlaps(month, "default"));
     assert_eq!(counts, [true, false, true]);
@@ -245,8 +252,8 @@ async fn the_count_finds_each_missing_rule() {
 
 #[tokio::test]
 async fn the_count_finds_each_fault_of_the_accounting() {
-    use Mutant::{AllRows, FreshStart, JobsName, LastMonth, SharedNoise};
-    for mutant in [SharedNoise, LastMonth, JobsName, AllRows, FreshStart] {
+    use Mutant::{AllRows, FreshStart, JobsName, LastMonth, PartyAsRow};
+    for mutant in [PartyAsRow, LastMonth, JobsName, AllRows, FreshStart] {
         assert_eq!(offer_jobs(RULES, mutant).await, Err(Fault::AboveLimit), "{mutant:?}");
     }
 }

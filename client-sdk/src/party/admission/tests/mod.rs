@@ -1,19 +1,20 @@
 //! Tests the rules one by one, without a store or a service.
 
+mod defaults;
 mod limit;
 
 use std::sync::Arc;
 
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
-use quorate_protocols::job::{AuthorityKey, Manifest};
+use quorate_protocols::job::{AuthorityKey, Manifest, Protection};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::{ColumnKind, Workload};
 
-use super::rules::{RULES, Rule, StoredFacts, apply};
+use super::rules::{Approval, RULES, Rule, StoredFacts, apply};
 use super::table::reject_table_as_vectors;
 use crate::api::JobSpec;
-use crate::decision::{Decision, Level};
+use crate::decision::Decision;
 use crate::party::owner_rules::OwnerRules;
 use crate::party::{DataSource, PartyError};
 use crate::sample_jobs::{counts, name, texts};
@@ -29,12 +30,28 @@ const AMOUNTS: &str = "histogram = { column = 'amount', edges = [100, 500] }";
 const SUM: &str = "privacy = { data_set = 'd', epsilon = 1.0, clip = 0.001 }
     sum = { dim = 3, max_abs = 1000 }";
 
-fn read_job(text: &str) -> Result<Manifest, Rejection> {
+const WEAKER: [Protection; 6] = [
+    Protection::SharedNoise,
+    Protection::Sealed,
+    Protection::Exact,
+    Protection::Vectors,
+    Protection::Vertical,
+    Protection::Payments,
+];
+
+fn create(job: JobSpec, authorities: u8) -> Result<Manifest, Rejection> {
     let keys = |byte| Identity::from_bytes(&[byte; 64]);
-    let authority = |(own, byte)| AuthorityKey::of(&name(own), 0, &keys(byte));
-    let authorities = [("a", 1), ("b", 2)].into_iter().map(authority).collect();
-    let file = JobSpec::read(text).unwrap_or_else(|error| panic!("{text}\n{error}"));
-    file.into_manifest(name("t"), keys(3).verify_key(), authorities, [0; 16])
+    let authority = |byte| AuthorityKey::of(&name(&format!("a{byte}")), 0, &keys(byte));
+    job.into_manifest(
+        name("t"),
+        keys(9).verify_key(),
+        (1..=authorities).map(authority).collect(),
+        [0; 16],
+    )
+}
+
+fn read_job(text: &str) -> Result<Manifest, Rejection> {
+    create(JobSpec::read(text).unwrap_or_else(|error| panic!("{text}\n{error}")), 2)
 }
 
 fn make_job(keys: &str) -> Manifest {
@@ -42,7 +59,7 @@ fn make_job(keys: &str) -> Manifest {
 }
 
 fn make_trees(settings: &str, schema: &str) -> Manifest {
-    make_job(&format!("[boost]\n{settings}\n[boost.schema]\n{schema}"))
+    make_job(&format!("sealed = true\n[boost]\n{settings}\n[boost.schema]\n{schema}"))
 }
 
 /// Returns sealed trees as an aggregator of an earlier release made them.
@@ -69,13 +86,18 @@ fn parse_schema(text: &str) -> Option<Arc<SchemaDocument>> {
     Some(Arc::new(SchemaDocument::parse(text, "schema").unwrap()))
 }
 
-fn require_sealing() -> OwnerRules {
-    set_flags(|owner| (owner.require_sealed, owner.schema) = (true, parse_schema(SCHEMA)))
+fn decide(consents: &[Protection]) -> OwnerRules {
+    let consents = consents.iter().copied().collect();
+    let decision = Decision { consents, schema: Some(SCHEMA.to_owned()), ..Decision::private(4.0) };
+    OwnerRules::default().under(Some(decision)).unwrap()
 }
 
-fn decide(level: Level) -> OwnerRules {
-    let decision = Decision { level, schema: SCHEMA.to_owned(), months: None };
-    OwnerRules::default().under(Some(decision)).unwrap()
+fn allow_sealed() -> OwnerRules {
+    decide(&[Protection::Sealed])
+}
+
+fn allow_any_job() -> OwnerRules {
+    OwnerRules::default().under(Some(Decision::any_job())).unwrap()
 }
 
 fn describe_new(owner: &OwnerRules) -> StoredFacts {
@@ -84,6 +106,7 @@ fn describe_new(owner: &OwnerRules) -> StoredFacts {
         party,
         minima,
         authorities: 1,
+        approval: Approval::Missing,
         has_joined: false,
         is_new: true,
         has_unknown_start: false,
@@ -103,15 +126,17 @@ fn keep_rules(is_kept: impl Fn(&str) -> bool) -> Vec<Rule> {
 
 #[test]
 fn each_rule_is_alone_in_rejecting_some_job() {
-    let (lax, private) = (OwnerRules::default, || decide(Level::Private { epsilon: 4.0 }));
+    let lax = allow_any_job;
     let (trees, vertical) = (|keys| make_trees(keys, SCHEMA), read_example("vertical-trees.toml"));
     let lone = vertical.replace("[vertical]", "[vertical]\nlone_changes = true");
-    let exact = make_job(&format!("sealed = false\n[boost.schema]\n{SCHEMA}"));
-    let laplace = NOISE.replace('}', ", mechanism = 'laplace' }");
+    let exact = make_job(&format!("exact = true\n[boost.schema]\n{SCHEMA}"));
     let customers = parse_schema(&format!("customer = 'card'\n{SCHEMA}"));
     let mails = ("mail", ColumnKind::Category { levels: texts(&["anna@example.com"]) });
-    let named = Manifest { workload: counts([mails], "fraud", 1000), ..make_job(AMOUNTS) };
-    let pair = format!("title = 't'\nmax_parties = 2\nquorum = 2\n{AMOUNTS}");
+    let named = Manifest {
+        workload: counts([mails], "fraud", 1000),
+        ..make_job(&format!("exact = true\n{AMOUNTS}"))
+    };
+    let pair = format!("title = 't'\nmax_parties = 2\nquorum = 2\nexact = true\n{AMOUNTS}");
     let score = |key_holder: Option<&str>| {
         let mut job =
             read_job(&read_example("payments.toml").replace("\"network\"", "\"bureau\"")).unwrap();
@@ -124,20 +149,13 @@ fn each_rule_is_alone_in_rejecting_some_job() {
     };
     let cases = [
         ("O1", lax(), read_job(&vertical.replace("bureau", "broker")).unwrap()),
-        ("O2", require_sealing(), exact),
-        ("O3", require_sealing(), make_trees("", &SCHEMA.replace("'shop'", "'rare'"))),
-        (
-            "O4",
-            set_flags(|owner| owner.require_verified = true),
-            make_job(&format!("scheme = 'secagg-plus'\n{AMOUNTS}")),
-        ),
-        ("O5", set_flags(|owner| owner.minima.require_noise = true), trees("")),
-        ("O6", private(), make_job(SUM)),
-        ("O7", private(), make_job(&format!("{laplace}\n{AMOUNTS}"))),
+        ("O3", allow_sealed(), make_trees("", &SCHEMA.replace("'shop'", "'rare'"))),
+        ("O4", allow_sealed(), trees("min_rows = 1")),
+        ("O5", set_flags(|owner| owner.minima.k_min = 3), make_job(AMOUNTS)),
         ("O8", set_flags(|own| own.schema = customers), make_job(&format!("{NOISE}\n{AMOUNTS}"))),
         ("O9", lax(), named),
         ("O10", lax(), make_retired_trees(6)),
-        ("O11", require_sealing(), trees("")),
+        ("O11", allow_sealed(), trees("")),
         ("O12", lax(), read_job(&lone).unwrap()),
         ("O13", lax(), trees("")),
         ("O14", lax(), read_job(&pair).unwrap()),
@@ -146,9 +164,12 @@ fn each_rule_is_alone_in_rejecting_some_job() {
         ("O17", lax(), trees("")),
         (
             "O18",
-            set_flags(|owner| owner.max_queries = Some(99_999)),
+            set_flags(|owner| owner.max_queries = Some(99_999))
+                .under(Some(Decision::any_job()))
+                .unwrap(),
             read_job(&read_example("payments.toml").replace("bank05", "bureau")).unwrap(),
         ),
+        ("O2", allow_sealed(), exact),
     ];
     assert!(RULES.iter().map(|rule| rule.name).eq(cases.iter().map(|case| case.0)));
     for (rule, owner, job) in cases {
@@ -183,16 +204,10 @@ fn only_a_running_threshold_or_payments_job_may_have_one_of_two_authorities() {
 
 #[test]
 fn no_flag_loosens_a_decision() {
-    let loosen = |owner: &mut OwnerRules| {
-        (owner.max_epsilon, owner.max_sealed_trainings) = (Some(1000.0), Some(1000));
+    for mut owner in [allow_sealed(), decide(&[])] {
         (owner.seen_alone, owner.allow_reuse) = (true, true);
-        owner.vector_kinds = vec![(&make_job(SUM).workload).into()];
-    };
-    for level in [Level::Sealed { trainings: 2 }, Level::Private { epsilon: 4.0 }] {
-        let owner = set_flags(loosen).under(decide(level).decision().cloned()).unwrap();
-        assert_eq!(owner.most_trainings(), Some(level.trainings()));
-        for job in [make_job(SUM), make_job(AMOUNTS)] {
-            assert!(find_objection(&owner, &job).contains("BELOW_MINIMA"), "{level:?}");
+        for job in [make_job(SUM), make_job(&format!("exact = true\n{AMOUNTS}"))] {
+            assert!(find_objection(&owner, &job).contains("needs your consent"));
         }
         let mut other = owner.clone();
         other.schema = parse_schema(&SCHEMA.replace("1024", "2048"));
@@ -202,12 +217,43 @@ fn no_flag_loosens_a_decision() {
 }
 
 #[test]
+fn a_consent_to_exact_scores_opens_no_table() {
+    let consents = [Protection::Payments, Protection::Exact].into();
+    let owner = OwnerRules::default().under(Some(Decision { consents, ..Decision::private(4.0) }));
+    let counts = make_job(&format!("exact = true\n{AMOUNTS}"));
+    assert!(find_objection(&owner.unwrap(), &counts).contains("needs your consent to exact"));
+}
+
+#[test]
+fn only_noise_that_hides_a_party_lets_two_parties_add_vectors() {
+    let privacy = |unit: &str| format!("privacy = {{ clip = 1.0, unit = '{unit}' }}");
+    for (keys, quorum, is_admitted) in [
+        (String::new(), 3, true),
+        (String::new(), 2, false),
+        (privacy("record"), 2, false),
+        (privacy("party"), 2, true),
+    ] {
+        let sum = "sum = { dim = 3, max_abs = 1000 }";
+        let job =
+            read_job(&format!("title = 't'\nmax_parties = 3\nquorum = {quorum}\n{keys}\n{sum}"))
+                .unwrap();
+        let said = find_objection(&OwnerRules::default(), &job);
+        assert_eq!(
+            (said.is_empty(), said.contains("--seen-alone")),
+            (is_admitted, !is_admitted),
+            "{keys}"
+        );
+        assert_eq!(find_objection(&set_flags(|owner| owner.seen_alone = true), &job), "");
+    }
+}
+
+#[test]
 fn no_setting_aims_sealed_trees_at_one_row() {
     let number = "kind.numeric = { offset = 0.0, scale_log2 = 10 }";
     let only = |columns: &str| format!("{TARGET}\ncolumns = [{{ {columns} }}]");
     let (same, other) = (SCHEMA.to_owned(), "\"amount\" twice, or not as");
     let twice = format!("name = 'amount', {number} }}, {{ name = 'aMount', {number}");
-    assert_eq!(find_objection(&require_sealing(), &make_trees("", SCHEMA)), "");
+    assert_eq!(find_objection(&allow_sealed(), &make_trees("", SCHEMA)), "");
     for (settings, schema, reason) in [
         ("subsample = 0.5", same.clone(), "subsample is 0.5"),
         ("colsample = 0.01", same.clone(), "colsample is 0.01"),
@@ -224,8 +270,8 @@ fn no_setting_aims_sealed_trees_at_one_row() {
         ("", SCHEMA.replace("['no'", "['rare', 'no'"), "not the target and classes"),
         ("", SCHEMA.replace("'no'", "'never'"), "not the target and classes"),
     ] {
-        let said = find_objection(&require_sealing(), &make_trees(settings, &schema));
-        assert!(said.contains("requires sealing") && said.contains(reason), "{reason}: {said}");
+        let said = find_objection(&allow_sealed(), &make_trees(settings, &schema));
+        assert!(said.contains("BELOW_MINIMA") && said.contains(reason), "{reason}: {said}");
     }
 }
 
@@ -244,13 +290,13 @@ fn noise_lets_no_job_past_the_schema_file() {
         (trees(TARGET, "min = 36, max = 38"), "\"amount\" twice, or not as"),
         (trees(channel, whole), "not the target"),
     ] {
-        let said = find_objection(&require_sealing(), &make_job(&format!("{NOISE}\n{table}")));
+        let said = find_objection(&allow_sealed(), &make_job(&format!("{NOISE}\n{table}")));
         assert!(said.contains(fault) && said.is_empty() == fault.is_empty(), "{table}: {said}");
     }
 }
 
 #[tokio::test]
-async fn a_strict_party_sends_no_table_as_vectors() {
+async fn no_party_sends_a_table_as_vectors() {
     let (folder, job) = (tempfile::tempdir().unwrap(), make_job(SUM));
     let is_rejected = async |owner: &OwnerRules, text: &str| {
         let file = folder.path().join("rows.csv");
@@ -259,16 +305,9 @@ async fn a_strict_party_sends_no_table_as_vectors() {
         reject_table_as_vectors(owner, &job, &source).await.is_err()
     };
     let (table, vectors) = ("amount,channel,fraud\n1,2,0\n", "1,2,0\n");
-    assert!(!is_rejected(&OwnerRules::default(), table).await);
-    for mut owner in [
-        set_flags(|owner| owner.require_sealed = true),
-        set_flags(|owner| owner.minima.require_noise = true),
-        set_flags(|owner| owner.max_epsilon = Some(4.0)),
-    ] {
+    for mut owner in [OwnerRules::default(), decide(&[Protection::Vectors]), allow_any_job()] {
         assert!(is_rejected(&owner, table).await && !is_rejected(&owner, vectors).await);
         owner.schema = parse_schema(SCHEMA);
         assert!(is_rejected(&owner, vectors).await);
-        owner.vector_kinds = vec![(&job.workload).into()];
-        assert!(!is_rejected(&owner, table).await);
     }
 }

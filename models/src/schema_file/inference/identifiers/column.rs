@@ -15,7 +15,7 @@ use crate::table::{Cell, Table, one_line};
 const SAMPLE: usize = 4096;
 
 /// Fewest different values in a column that holds the numbers of many customers, where its name does not say so.
-const MANY: usize = 50;
+pub(super) const MANY: usize = 50;
 
 /// Returns what the values of a column identify somebody by, if they do.
 pub(crate) fn identified_by(table: &Table, position: usize) -> Option<IdentifierKind> {
@@ -43,6 +43,27 @@ pub(crate) fn identified_by(table: &Table, position: usize) -> Option<Identifier
 pub(crate) fn names_groups(name: &str) -> bool {
     let is_key = ["_id", " id", "Id", "ID"].iter().any(|end| name.ends_with(end));
     is_key && meaning(name) == Meaning::Ordinary
+}
+
+/// Returns whether a column identifies somebody or its rows, by its name and the `size` of its largest frequent numbers. Without
+/// a size, no value is frequent.
+pub(crate) fn names_identifiers(name: &str, size: Option<f64>) -> bool {
+    let is_key = ["_id", " id", "Id", "ID"].iter().any(|end| name.ends_with(end));
+    let least_size = match meaning(name) {
+        Meaning::Quantity | Meaning::Ordinary | Meaning::Unknown => return false,
+        Meaning::CustomerNumber => 64.0,
+        Meaning::Number if is_key => 64.0,
+        Meaning::Number | Meaning::NationalId => 1e4,
+        Meaning::Phone => 1e6,
+        Meaning::Card => 1e7,
+        // Numbers under such a name tend to be amounts or counts.
+        Meaning::Customer
+        | Meaning::Email
+        | Meaning::PersonName
+        | Meaning::Name
+        | Meaning::PostalAddress => f64::INFINITY,
+    };
+    size.is_none_or(|size| size >= least_size)
 }
 
 /// The distance between the rows of a [`SAMPLE`].

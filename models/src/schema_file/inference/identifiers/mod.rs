@@ -8,6 +8,7 @@
 pub(crate) mod column;
 mod names;
 mod people;
+pub(crate) mod repeats;
 pub(crate) mod text;
 
 #[cfg(test)]

@@ -15,14 +15,12 @@ use quorate_protocols::sealed::checked::{
 };
 use quorate_protocols::sealed::{OpenRun, SearchRequest};
 
-use quorate_protocols::workload::BoostSpec;
-
 use super::super::scenario::{ALL, Scenario};
 use super::stage::{SearchStage, prepare_job, trees};
 use super::{expect, text};
 
 /// Each attack, with the check that stops it.
-pub const LATER_CHECKS: [(LaterCheck, Scenario); 15] = [
+pub const LATER_CHECKS: [(LaterCheck, Scenario); 14] = [
     (LaterCheck::ValueNoise, exact_equations_from_the_values),
     (LaterCheck::InputTags, a_shifted_sum),
     (LaterCheck::TagKeyId, a_report_under_another_key),
@@ -40,12 +38,6 @@ pub const LATER_CHECKS: [(LaterCheck, Scenario); 15] = [
     (LaterCheck::OpenChecked, an_opening_before_the_verdicts),
     (LaterCheck::Certificates, another_tree_for_the_parties),
     (LaterCheck::OutputSalt, outputs_without_an_opening),
-    (LaterCheck::RequireChecked, || {
-        fail_if(
-            prepare_job(5, "", BoostSpec { edition: 5, ..trees() }).lab.manifest.is_verifiable(),
-            "a strict party joins",
-        )
-    }),
     (LaterCheck::SumNoise, exact_inequalities_from_the_winners),
 ];
 

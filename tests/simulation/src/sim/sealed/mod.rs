@@ -137,12 +137,11 @@ fn a_key_of_the_aggregator_as_the_dealers() -> Result<(), String> {
     expect(stage.ask(SearchRequest::BeginChecked(begin)), Code::BadSignature)
 }
 
-/// A creator asks for exact trees over a table, or for sealed trees that are fine enough to show rows.
+/// A creator asks for sealed trees that are fine enough to show rows.
 fn a_second_job_over_the_table() -> Result<(), String> {
     let manifest = SearchStage::checked(5, "")?.honest.lab.manifest;
     let trees = || BoostSpec { sketch: true, ..trees() };
     let others = [
-        trees().into_exact(),
         BoostSpec { min_rows: 1, ..trees() },
         BoostSpec { gamma: 0.0, ..trees() },
         BoostSpec { l2: 0.25, ..trees() },

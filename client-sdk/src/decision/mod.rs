@@ -1,19 +1,32 @@
-//! Implements the decision that a party's owner stores once: a schema, and a level of protection.
+//! Implements a store's policy: a budget, the owner's consents, and perhaps a schema. A store that holds none has the default one.
 //!
-//! With monthly budgets, a job charges each month of its window, whether that has rows or not. A party with a decision or a
-//! limit of trainings accepts only trainers that pass `remember` on to a `CsvTrainer`.
+//! With monthly budgets, a job charges each month of its window, whether that has rows or not.
 
+mod approvals;
+mod change;
+mod description;
+mod stored;
+mod upgrade;
+
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
 use quorate_models::internal::{MonthFilter, is_month};
+use quorate_protocols::job::Protection;
 use quorate_protocols::machine::AuditEvent;
-use quorate_protocols::policy::{MOST_EPSILON, OWNER_DELTA};
+use quorate_protocols::policy::OWNER_DELTA;
 use quorate_protocols::wire::Name;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::internal::{RowBudget, find_restore_time, format_time, list_limits};
 use serde::{Deserialize, Serialize};
 
+pub use self::approvals::{answer_job, is_approved, locate_consents};
+pub use self::change::PolicyChange;
+pub use self::description::{describe_policy, divide_epsilon};
+use self::stored::StoredDecision;
+pub(crate) use self::upgrade::is_earlier_job;
+pub use self::upgrade::{find_default_budget, peek_default_budget, upgrade_policy};
 use crate::accountant::Accountant;
 use crate::machine::log_line;
 use crate::party::{DEFAULT_DATA_SET, PartyError};
@@ -33,43 +46,7 @@ const DATED_AHEAD: &str = "dated-ahead";
 /// that lost jobs may have paid by the column before.
 const DATED_ANEW: &str = "dated-anew";
 /// The sealed trainings that a row may be in, unless the owner names a number.
-pub const DEFAULT_TRAININGS: u32 = 10;
-
-/// Which jobs may read a party's rows.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Level {
-    /// Sealed trees, and jobs with noise up to the default limit.
-    Sealed {
-        /// The most sealed trainings of a row.
-        trainings: u32,
-    },
-    /// Only jobs with noise.
-    Private {
-        /// The most that all jobs together spend on a row.
-        epsilon: f64,
-    },
-}
-
-impl Level {
-    /// Returns the most sealed trainings of a row.
-    #[must_use]
-    pub const fn trainings(self) -> u32 {
-        match self {
-            Self::Sealed { trainings } => trainings,
-            Self::Private { .. } => 0,
-        }
-    }
-
-    /// Returns the most epsilon that all jobs together spend on a row.
-    #[must_use]
-    pub const fn epsilon(self) -> f64 {
-        match self {
-            Self::Sealed { .. } => MOST_EPSILON,
-            Self::Private { epsilon } => epsilon,
-        }
-    }
-}
+const DEFAULT_TRAININGS: u32 = 10;
 
 /// How the rows of each month get their own budget.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,14 +62,18 @@ pub struct MonthlyBudgets {
     pub since: String,
 }
 
-/// What a party's owner has decided. A version that meets an unknown key stops.
+/// A store's policy.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "StoredDecision", into = "StoredDecision")]
 pub struct Decision {
-    /// Which jobs may read the rows.
-    pub level: Level,
+    /// The most that all jobs together spend on a row. Absent if the store allows any job.
+    pub epsilon: Option<f64>,
+    /// The protections that the owner allows besides private.
+    pub consents: BTreeSet<Protection>,
+    /// The most sealed trainings of a row.
+    pub trainings: u32,
     /// The text of the schema file.
-    pub schema: String,
+    pub schema: Option<String>,
     /// Absent if all rows share one budget.
     pub months: Option<MonthlyBudgets>,
 }
@@ -104,9 +85,32 @@ pub fn name_month(at_ms: u64) -> String {
 }
 
 impl Decision {
+    /// Returns the policy that allows only private jobs, up to a total of `epsilon`.
+    #[must_use]
+    pub const fn private(epsilon: f64) -> Self {
+        Self {
+            epsilon: Some(epsilon),
+            consents: BTreeSet::new(),
+            trainings: DEFAULT_TRAININGS,
+            schema: None,
+            months: None,
+        }
+    }
+
+    /// Returns the policy of a temporary store.
+    pub(crate) fn any_job() -> Self {
+        Self { epsilon: None, ..Self::private(0.0) }
+    }
+
+    /// Returns whether every protection is allowed, without a budget.
+    #[must_use]
+    pub const fn allows_any_job(&self) -> bool {
+        self.epsilon.is_none()
+    }
+
     fn decode(record: &[u8]) -> Result<Self, PartyError> {
         serde_json::from_slice(record).map_err(|error| {
-            let why = format!("cannot read the store's decision ({error}); upgrade this program");
+            let why = format!("cannot read the store's policy ({error}); upgrade this program");
             PartyError::Config(why)
         })
     }
@@ -133,7 +137,7 @@ impl Decision {
     ///
     /// # Errors
     /// [`PartyError::Config`] if rows that have paid would move to other months; failures of the store.
-    pub async fn replace(
+    async fn replace(
         store: &Store,
         mut decision: Option<&mut Self>,
         summary: impl FnOnce(Option<&Self>) -> String,
@@ -196,9 +200,10 @@ impl Decision {
     ///
     /// # Errors
     /// [`PartyError::Config`] if the text is no schema file.
-    pub fn parse_schema(&self) -> Result<SchemaDocument, PartyError> {
-        SchemaDocument::parse(&self.schema, "the decided schema")
-            .map_err(|error| PartyError::Config(error.to_string()))
+    pub fn parse_schema(&self) -> Result<Option<SchemaDocument>, PartyError> {
+        let parsed =
+            self.schema.as_ref().map(|text| SchemaDocument::parse(text, "the decided schema"));
+        parsed.transpose().map_err(|error| PartyError::Config(error.to_string()))
     }
 
     /// Returns the months whose rows a run on `data_set` counts, if rows have monthly budgets.
@@ -221,6 +226,9 @@ impl Decision {
         Ok(DecidedBudgets {
             names: months.unwrap_or_else(|| vec![DEFAULT_DATA_SET.to_owned()]),
             since: self.months.as_ref().map(|months| months.since.clone()),
+            data_set: data_set.to_string(),
+            most_trainings: self.trainings,
+            is_of_rows: true,
         })
     }
 }
@@ -257,6 +265,12 @@ pub(crate) struct DecidedBudgets {
     pub(crate) names: Vec<String>,
     /// As in [`MonthlyBudgets`].
     since: Option<String>,
+    /// The run's data set. A limit that the owner has set for it binds too.
+    data_set: String,
+    /// The most sealed trainings of a row.
+    pub(crate) most_trainings: u32,
+    /// Whether the other accounts may have paid for the same data.
+    is_of_rows: bool,
 }
 
 /// Returns whether a month has begun after the `earlier` one. Rows that are dated in the future may be
@@ -266,10 +280,15 @@ fn has_begun_after(month: &str, earlier: &str) -> bool {
 }
 
 impl DecidedBudgets {
+    /// Returns the budget that pays for payments and accounts: that of the run's data set.
+    pub(crate) fn of_accounts(self) -> Self {
+        Self { names: vec![self.data_set.clone()], since: None, is_of_rows: false, ..self }
+    }
+
     /// Returns whether a job that was booked under `account` may have counted rows of `budget`.
     pub(crate) fn overlaps(&self, budget: &str, account: &str) -> bool {
         let is_undated = |since: &str| !is_month(account) && !has_begun_after(budget, since);
-        account == budget || self.since.as_deref().is_none_or(is_undated)
+        account == budget || self.is_of_rows && self.since.as_deref().is_none_or(is_undated)
     }
 
     /// Returns whether a restore may have lost jobs on the rows of a budget. Later months had none.
@@ -300,10 +319,19 @@ impl DecidedBudgets {
                 closed.push(name.as_str());
             }
         }
+        let is_restored = find_restore_time(store).await?.is_some();
         let mut budgets = Vec::new();
         for name in &self.names {
-            let set = format!("`quorate party budget --data-set {name} --limit`");
-            let (limit, remedy) = match limits.get(name).filter(|own| **own < epsilon) {
+            let names = [name].into_iter().chain(self.since.is_none().then_some(&self.data_set));
+            let set_limits = names.filter_map(|own| Some((own, *limits.get(own)?)));
+            // A restore has set the limits to 0, and the owner reopens only the budget's own.
+            let set_limits =
+                set_limits.filter(|(own, limit)| *own == name || *limit > 0.0 || !is_restored);
+            let lowest =
+                set_limits.min_by(|a, b| a.1.total_cmp(&b.1)).filter(|own| own.1 < epsilon);
+            let limited = lowest.map_or(name, |own| own.0);
+            let set = format!("`quorate party budget --data-set {limited} --limit`");
+            let (limit, remedy) = match lowest {
                 _ if closed.contains(&name.as_str()) => {
                     let remedy = format!(
                         "this store was restored, and may lack what jobs have spent of {}. Take \
@@ -312,11 +340,16 @@ impl DecidedBudgets {
                     );
                     (0.0, remedy)
                 }
-                Some(own) => (*own, format!("ask for a lower epsilon, or raise it with {set}")),
-                None => (
-                    epsilon,
-                    "ask for a lower epsilon, or raise it with `quorate party decide`".into(),
-                ),
+                Some((_, own)) => (own, format!("ask for a lower epsilon, or raise it with {set}")),
+                None if self.is_of_rows && self.since.is_none() => {
+                    let remedy = "ask for a lower epsilon, give each month's rows their own budget with `quorate party \
+                                  decide --date COLUMN`, or raise it with `quorate party decide --private`";
+                    (epsilon, remedy.to_owned())
+                }
+                None => {
+                    let remedy = "ask for a lower epsilon, or raise it with `quorate party decide --private`";
+                    (epsilon, remedy.to_owned())
+                }
             };
             let others = spent.iter().filter(|own| own.data_set.as_str() != name);
             let others = others.filter(|own| self.overlaps(name, own.data_set.as_str()));
@@ -338,8 +371,9 @@ pub(crate) struct OwnReading {
 
 impl OwnReading {
     pub(crate) fn apply(&self, options: &mut ReadOptions, own: &mut OwnColumns) {
+        *options = options.clone().keeping_months(self.months.clone());
         let Some(schema) = &self.schema else { return };
-        *options = schema.declare_columns(options.clone()).keeping_months(self.months.clone());
+        *options = schema.declare_columns(options.clone());
         if self.is_decided {
             (*options, *own) = (schema.declare_formats(options.clone()), schema.file.own());
         }
@@ -358,11 +392,7 @@ mod tests {
             window: 1,
             since: "2020-01".to_owned(),
         };
-        let mut decision = Decision {
-            level: Level::Private { epsilon: 4.0 },
-            schema: String::new(),
-            months: Some(months),
-        };
+        let mut decision = Decision { months: Some(months), ..Decision::private(4.0) };
         Decision::replace(store, Some(&mut decision), |_| String::new()).await
     }
 
@@ -379,7 +409,8 @@ mod tests {
     }
 
     async fn is_later_month_closed(store: &Store) -> bool {
-        let budgets = DecidedBudgets { names: Vec::new(), since: Some("2020-01".to_owned()) };
+        let usual = Decision::private(4.0).list_budgets(&Name::new("default").unwrap()).unwrap();
+        let budgets = DecidedBudgets { since: Some("2020-01".to_owned()), ..usual };
         budgets.may_lack_jobs(store, "2020-03").await.unwrap()
     }
 

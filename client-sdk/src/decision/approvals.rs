@@ -1,0 +1,34 @@
+//! Stores an owner's consent to single jobs. These are files beside the store's database, which a running party keeps locked.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::api::Hex32;
+use crate::result_file::replace_file;
+
+/// Returns the folder in which a party and its owner leave their words about jobs.
+#[must_use]
+pub fn locate_consents(store: &Path) -> PathBuf {
+    store.join("consent")
+}
+
+/// Returns whether the owner has approved a job.
+#[must_use]
+pub fn is_approved(store: &Path, job: Hex32) -> bool {
+    locate_consents(store).join(format!("{job}.yes")).exists()
+}
+
+/// Stores that the owner approves a job, or rejects it.
+///
+/// # Errors
+/// If the store's folder cannot be written.
+pub fn answer_job(store: &Path, job: Hex32, approves: bool) -> io::Result<()> {
+    let folder = locate_consents(store);
+    fs::create_dir_all(&folder)?;
+    let [answer, opposite] = if approves { ["yes", "no"] } else { ["no", "yes"] };
+    match fs::remove_file(folder.join(format!("{job}.{opposite}"))) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => replace_file(&folder.join(format!("{job}.{answer}")), b""),
+    }
+}
