@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs statistics over three generated tables, and prints the rows that counted and each party's peak memory.
+# Runs exact statistics over three generated tables, and prints the rows that counted and each party's peak memory.
 # Fails if a party needs LIMIT_MB (700 by default) or more.
 # usage: benches/large_tables.sh PROGRAM [ROWS [COLUMNS]]
 set -euo pipefail
@@ -19,6 +19,7 @@ serve authority --name auth-1
 authority=$url
 serve aggregator --authority "$authority"
 export QUORATE_AGGREGATOR=$url
+for bank in 1 2 3; do "$program" party decide --store bank-$bank --insecure-any-job >/dev/null; done
 
 # Writes new rows for a month: a class, a region, and amounts in all other columns.
 generate() {
@@ -37,8 +38,8 @@ generate() {
 for month in 1 2 3; do
     for bank in 1 2 3; do generate $month$bank $((month == 1 ? rows - 1000 : rows)) >$bank.csv; done
     head -n 20000 1.csv >sample.csv
-    [ -e schema.toml ] || "$program" schema infer sample.csv --target fraud >schema.toml
-    job=$("$program" job create --stats schema.toml --parties 3)
+    [ -e schema.toml ] || "$program" schema infer sample.csv --target fraud --exact >schema.toml
+    job=$("$program" job create --stats schema.toml --parties 3 --exact)
     parties=()
     for bank in 1 2 3; do
         python3 -c 'import os, resource, subprocess, sys

@@ -79,7 +79,7 @@ class Deployment(contextlib.ExitStack):
     def write_schema(self) -> Path:
         files = [self.folder / f"{bank}.toml" for bank in TABLES]
         for file, table in zip(files, TABLES.values(), strict=True):
-            file.write_text(self.run("schema", "infer", table, "--target", "fraud"))
+            file.write_text(self.run("schema", "infer", table, "--target", "fraud", "--exact"))
         merged = self.folder / "schema.toml"
         merged.write_text(self.run("schema", "check", *files))
         return merged
@@ -88,11 +88,12 @@ class Deployment(contextlib.ExitStack):
         """Returns each bank's model, without what names the job."""
         authority = ["--authority", self.serve("authority", "authority", "--name", "authority")]
         aggregator = ["--aggregator", self.serve("aggregator", "aggregator", *authority)]
-        # Sealed trees draw fresh noise. Exact trees draw only from the job's seed, which is fixed.
+        # Other trees draw fresh noise. Exact trees draw only from the job's seed, which is fixed.
         settings = ["--exact", "--parties", str(len(TABLES)), *flags]
         job = self.run("job", "create", *aggregator, "--train", self.write_schema(), *settings)
         models = {bank: self.folder / f"{bank}.json" for bank in TABLES}
         for bank, table in TABLES.items():
+            self.run("party", "decide", "--store", self.folder / bank, "--insecure-any-job")
             party = ["party", "--name", bank, "--job", job.strip(), *authority, *aggregator]
             self.start(bank, *party, "--data", table, "--model", models[bank])
         while any(self.roles[bank].poll() != 0 for bank in TABLES):

@@ -1,6 +1,6 @@
 """Trains logistic regression over columns, as FedV does (Xu et al., arXiv 2103.03918).
 
-Our job runs whole, with its defaults, and again with twice the epochs. The difference is the cost
+Our job runs whole, with its defaults and exact schemas, and again with twice the epochs. The difference is the cost
 of its batches. The bench `vertical_compare` measures one batch of the paper's scheme and of the
 Paillier baseline, and checks both against plain arithmetic.
 """
@@ -52,7 +52,8 @@ def train_securely(setup: Setup, table: pd.DataFrame, epochs: int) -> SecureRun:
     for party, columns in BLOCKS.items():
         hidden[["id", *columns]].to_csv(files[party], index=False)
         flags = ["--target", TARGET, "--categorical", ",".join(CATEGORIES)] * (TARGET in columns)
-        schema = setup.call("schema", "infer", files[party], "--identifier", "id", *flags)
+        flags += ["--identifier", "id", "--exact"]
+        schema = setup.call("schema", "infer", files[party], *flags)
         files[party].with_suffix(".toml").write_text(schema)
     schemas = [str(file.with_suffix(".toml")) for file in files.values()]
     scores = setup.folder / "scores.csv"

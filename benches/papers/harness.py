@@ -86,7 +86,7 @@ class Setup:
 
     @contextmanager
     def deploy(self) -> Iterator[Deployment]:
-        """Starts services with empty stores, so that no budget links two runs."""
+        """Starts services with empty stores, so that no history of sums links two runs."""
         with (
             tempfile.TemporaryDirectory(dir=self.folder) as stores,
             Relay(0) as relay,

@@ -1,6 +1,7 @@
 """Trains a CNN at ten parties, as HybridAlpha does (Xu et al., arXiv 1912.05897).
 
-Each round is one step of DP-SGD over all rows. Two parties drop out after the first round.
+Each round is one step of DP-SGD over all rows. Two parties drop out after the first round. The job is a sum
+of vectors whose parties share the noise. Each party consents by naming the job.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Compares adapted models with the joint model and with each bank's own, on one of your tables.
 
-    adapted.py target/release/quorate TABLE.csv --target fraud [--ignore a,b] [-- FLAGS OF TRAIN]
+    adapted.py target/release/quorate TABLE.csv --target fraud [--ignore a,b] [--protection sealed] [-- FLAGS OF TRAIN]
 
 Four banks share every second column, and a fifth of the rows stay unseen. A bank's own model is
 XGBoost on all its columns. Each figure is the mean average precision over the banks.
@@ -72,13 +72,15 @@ def main() -> None:
     parser.add_argument("table", type=Path)
     parser.add_argument("--target", required=True, help="a column of 0 and 1")
     parser.add_argument("--ignore", default="", help="columns to omit")
+    parser.add_argument("--protection", choices=["private", "sealed", "exact"], default="sealed")
     parser.add_argument("--json", action="store_true")
     parser.add_argument("flags", nargs="*", help="flags of `quorate train`")
     args = parser.parse_intermixed_args()
     table = pd.read_csv(args.table).drop(columns=list(filter(None, args.ignore.split(","))))
     table = table.astype(dict.fromkeys(table.select_dtypes(exclude="number"), "category"))
+    flags = args.flags + [f"--{args.protection}"] * (args.protection != "private")
     with tempfile.TemporaryDirectory() as folder:
-        found = measure(args.binary.resolve(), table, args.target, args.flags, folder)
+        found = measure(args.binary.resolve(), table, args.target, flags, folder)
     print(json.dumps(found) if args.json else pd.Series(found).round(3).to_string())
 
 

@@ -33,6 +33,7 @@ def measure(
         ) as services,
     ):
         schemas = [str(file.with_suffix(".toml")) for file in files]
+        services.consent(file.stem for file in files)
         job = services.command(
             ["job", "create", "--model", "boost", "--vertical", *schemas]
         )

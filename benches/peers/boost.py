@@ -1,4 +1,4 @@
-"""Boosted trees over several banks through real services, beside XGBoost on all rows in one place.
+"""Exact boosted trees over several banks through real services, beside XGBoost on all rows in one place.
 
 The rows are generated. Prints the CPU time of both, their quality on rows that neither saw, and what a tree took on the
 wire. XGBoost runs on one thread, and its time does not include reading a file.
@@ -60,7 +60,7 @@ def main() -> None:
     theirs = pooled.predict(xgboost.DMatrix(test.drop(columns="y")))
 
     task = Task([train.iloc[bank::args.banks] for bank in range(args.banks)], test, "y")
-    joint = together(args.binary.resolve(), task, "boost", ("--rounds", str(args.trees)))
+    joint = together(args.binary.resolve(), task, "boost", ("--exact", "--rounds", str(args.trees)))
     found = {
         "rows": args.banks * args.rows,
         "trees": args.trees,

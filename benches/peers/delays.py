@@ -1,7 +1,7 @@
 """Measures how much longer 100 boosted trees take over delayed lines than over lines without delay.
 
 All traffic between the roles passes a relay on loopback, also in the run without delay.
-The relay does not limit bandwidth.
+The relay does not limit bandwidth. The trees are exact, or sealed with `--authorities 2`.
 
     delays.py target/release/quorate [--delay-ms 50] [--authorities 1] [--json]
 """

@@ -3,7 +3,7 @@
     final_models.py target/release/quorate [--runs 5] [--only TEXT] [--json]
 
 Each figure is the average precision on later rows of all banks, as a mean over the banks and the runs.
-A bank alone has the own trees of `quorate model adapt`. Private trees have epsilon 4.
+A bank alone has the own trees of `quorate model adapt`. Private trees have epsilon 4. All schemas are exact.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ DATA_SETS = {
         "satellite pictures (public)",
     ]
 }
-FLAGS = {"sealed": [], "private": ["--epsilon", "4"]}
+FLAGS = {"sealed": ["--sealed"], "private": ["--epsilon", "4"]}
 #: The leaves, the least rows of a leaf, and the L2 penalty that LightGBM tries.
 GRID = list(itertools.product((7, 31), (5, 50), (1, 30)))
 HEADINGS = [

@@ -74,18 +74,21 @@ def train(
     binary: Path,
     files: list[Path],
     *,
-    sealed: bool,
+    protection: str,
     trees: int = TREES,
-    more: tuple[str, ...] = (),
     model: Path | None = None,
 ) -> Run:
-    """Trains sealed trees with their defaults, or exact trees of depth 6, with `more` flags of the job."""
+    """Trains private or sealed trees with their defaults, or so many exact `trees` of depth 6."""
+    own_flags = {
+        "private": [],
+        "sealed": ["--sealed"],
+        "exact": ["--exact", "--rounds", str(trees), "--depth", "6"],
+    }
     with tempfile.TemporaryDirectory() as name:
         flags = ["--train", str(write_schema(Path(name))), "--model", "boost"]
-        flags += ["--parties", str(len(files)), *more]
-        flags += [] if sealed else ["--exact", "--rounds", str(trees), "--depth", "6"]
+        flags += ["--parties", str(len(files)), *own_flags[protection]]
         with Services(
-            binary, Path(name), authority_count=2 if sealed else 1
+            binary, Path(name), authority_count=1 if protection == "exact" else 2
         ) as services:
             # With --model, the time of a party would include its adapted model.
             run = services.run_created(flags, files, ["--json"])
@@ -125,7 +128,7 @@ def measure_precision(binary: Path, model: Path, later: Path) -> float:
 def time_rounds(binary: Path, files: list[Path], threads: int) -> float:
     """Returns the seconds in which the first party counts. Round 0 is left out, because it can include reading."""
     with mock.patch.dict(os.environ, RAYON_NUM_THREADS=str(threads)):
-        lines = train(binary, files, sealed=False).log.splitlines()
+        lines = train(binary, files, protection="exact").log.splitlines()
     events = [json.loads(line) for line in lines if '"event":"trained"' in line]
     return sum(float(event["ms"]) for event in events if event["round"] > 0) / 1000
 
@@ -141,7 +144,7 @@ def measure_growth(
         folder.mkdir()
         for part in range(parts):
             (folder / f"{part}.parquet").hardlink_to(files[part % len(files)])
-        run = train(binary, [folder, *others], sealed=False, trees=20)
+        run = train(binary, [folder, *others], protection="exact", trees=20)
         found[f"times_{parts}_cpu_seconds"] = run.cpu
         found[f"times_{parts}_party_gigabytes"] = run.roles["party"].peak / 1e9
     growth = found["times_100_cpu_seconds"] / found["times_10_cpu_seconds"]
@@ -167,14 +170,13 @@ def measure(
     for name in peers:
         found |= time_peer(name, files, later)
     if earlier:
-        run = train(earlier.resolve(), files, sealed=True)
+        run = train(earlier.resolve(), files, protection="sealed")
         found["earlier_sealed_cpu_seconds"] = run.cpu
         found["earlier_sealed_private_bytes_per_row"] = run.roles["party"].private / rows
         peers.append("earlier_sealed")
     for kind in (kind for kind in ("exact", "sealed", "private") if kind in parts):
         model = folder / f"{kind}.json" if later else None
-        more = ("--epsilon", "4") if kind == "private" else ()
-        run = train(binary, files, sealed=kind != "exact", more=more, model=model)
+        run = train(binary, files, protection=kind, model=model)
         found[f"{kind}_cpu_seconds"] = run.cpu
         found[f"{kind}_parties_cpu_seconds"] = run.roles["party"].cpu
         found[f"{kind}_party_bytes_per_row"] = run.roles["party"].peak / rows
@@ -199,7 +201,7 @@ def main() -> None:
     parser.add_argument("--rows", type=int, default=1_000_000, help="rows of each bank")
     parser.add_argument("--only", default="exact,sealed,private,peers,cores")
     parser.add_argument("--rare", action="store_true", help="1 %% cases instead of 63 %%")
-    parser.add_argument("--earlier", type=Path, help="another program, as a peer")
+    parser.add_argument("--earlier", type=Path, help="another build that has --sealed, as a peer")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:

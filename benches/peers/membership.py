@@ -1,6 +1,6 @@
 """A second opinion on audits: what the attacks of the Adversarial Robustness Toolbox find in the same network.
 
-Three banks train a network until it knows rows by heart whose classes were drawn. Then `[audit]` attacks it, and so
+Three banks train an exact network until it knows rows by heart whose classes were drawn. Then `[audit]` attacks it, and so
 does the toolbox's black-box attack, which learns from half of the rows and is judged by the other half. Both
 must find the members. Prints shares as JSON.
 
@@ -38,10 +38,10 @@ def rows() -> pd.DataFrame:
 
 def network(schema: quorate.Schema) -> quorate.Train:
     """Many rounds of little training each, so that the joint model remembers all rows."""
-    spec = quorate.Train(schema, model="mlp", parties=BANKS).table()["train"]
+    spec = quorate.Train(schema, model="mlp", parties=BANKS, exact=True).table()["train"]
     spec |= {"rounds": 120, "model": {"mlp": {"hidden": 48, "l2": 0.0}}}
     spec["local"] = {"epochs": 1, "batch": 16, "learning_rate": 0.1, "prox_mu": 0.0}
-    return quorate.Train(schema, model="mlp", parties=BANKS, settings={"train": spec})
+    return quorate.Train(schema, model="mlp", parties=BANKS, exact=True, settings={"train": spec})
 
 
 def toolbox(model: quorate.Model, table: pd.DataFrame) -> dict[str, float]:
@@ -69,11 +69,11 @@ def main() -> None:
     """Trains, attacks twice, and compares."""
     table = rows()
     known = table[table["trained"] == "yes"].drop(columns="trained")
-    schema = quorate.Schema.infer(known, "kind")
+    schema = quorate.Schema.infer(known, "kind", exact=True)
     with quorate.local(parties=BANKS) as q:
         job = q.create(network(schema))
         model = q.run(lambda party: party.open(job).fit(known.iloc[party.index :: BANKS]))[0]
-        job = q.create(quorate.Audit(model, member="trained=yes", parties=BANKS))
+        job = q.create(quorate.Audit(model, member="trained=yes", parties=BANKS, exact=True))
         audit: dict[str, Any] = q.run(
             lambda party: party.open(job).audit(table.iloc[party.index :: BANKS])
         )[0]

@@ -1,6 +1,6 @@
 """Joint models by the commands of the manual, beside models of all rows in one place and of each bank's own.
 
-For each table: the banks infer schemas, train together through real services, and score later rows. XGBoost and
+For each table: the banks infer exact schemas, train sealed trees and an exact regression through real services, and score later rows. XGBoost and
 scikit-learn's logistic regression, with their own defaults but for the number of trees and the learning rate, do the same
 on all rows and on those of each bank. Prints average precision and AUC as Markdown.
 
@@ -66,6 +66,7 @@ def regression(rows: pd.DataFrame, classes: np.ndarray, later: pd.DataFrame) -> 
 
 
 SCORERS: dict[str, Scorer] = {"boost": trees, "logistic": regression}
+PROTECTIONS = {"boost": "--sealed", "logistic": "--exact"}
 
 
 def judge_baseline(task: Task, scorer: Scorer, banks: range) -> tuple[float, float]:
@@ -117,7 +118,7 @@ def together(
     *,
     serve: Callable[[Path, Path], Services] = Services,
 ) -> Trained:
-    """Trains with the commands of the manual; `more` are further arguments of `quorate job create`.
+    """Trains on exact schemas. The job is private unless `more`, further arguments of `quorate job create`, name a protection.
 
     `serve` makes the services from the program and a folder.
     """
@@ -134,7 +135,7 @@ def together(
         files = [folder / f"bank-{number}.csv" for number in range(len(task.banks))]
         for file, rows in zip(files, task.banks, strict=True):
             rows.to_csv(file, index=False)
-            line = ["schema", "infer", str(file), "--target", task.target]
+            line = ["schema", "infer", str(file), "--target", task.target, "--exact"]
             run(*line, out=file.with_suffix(".toml"))
         schema = folder / "schema.toml"
         run("schema", "check", *(str(file.with_suffix(".toml")) for file in files), out=schema)
@@ -170,7 +171,7 @@ def apart(binary: Path, scorer: Scorer) -> Found:
         for bank, file in enumerate(files):
             target = ["default"] if bank == 0 else []
             frame[["id", *target, *owned[bank]]].to_csv(file, index=False)
-            line = [binary, "schema", "infer", file, "--identifier", "id"]
+            line = [binary, "schema", "infer", file, "--identifier", "id", "--exact"]
             line += ["--target", "default"] if bank == 0 else []
             done = subprocess.run(line, capture_output=True, text=True, check=True)
             file.with_suffix(".toml").write_text(done.stdout)
@@ -212,14 +213,13 @@ def main() -> None:
     if not args.json:
         print("| table | model | joint: AP, AUC | all rows in one place | best bank alone |")
         print("|---|---|---|---|---|")
-    # With one authority, the trees would be exact.
     serve = partial(Services, authority_count=2)
     for name, make in TASKS.items():
         if args.only not in name:
             continue
         task = make(np.random.default_rng(args.seed))
         for model, scorer in SCORERS.items():
-            scores = together(args.binary, task, model, serve=serve).scores
+            scores = together(args.binary, task, model, (PROTECTIONS[model],), serve=serve).scores
             joint = judged(task.later[task.target].to_numpy(), scores)
             found = Found(name, model, joint, *elsewhere(task, scorer))
             shown(found, args.json)

@@ -7,7 +7,7 @@
 `cost` trains private and sealed trees on three banks with 100,000 rows of 30 columns each, and about
 3,000 frauds in all. `quality` gives the average precision of private trees, beside that of XGBoost
 at the average bank and on the pooled rows. `months` gives it after twelve jobs of epsilon 1.03 that continue one
-model, for rules and for the complete trees of edition 7.
+model, for rules and for the complete trees of edition 7. All schemas are exact.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ def measure_cost(binary: Path, epsilon: str) -> Figures:
     """Yields the CPU time of all roles."""
     task = draw_payments(np.random.default_rng(0), 100_000)
     yield "frauds", float(sum(bank.y.sum() for bank in task.banks))
-    sealed, private = train(binary, task), train(binary, task, "--epsilon", epsilon)
+    sealed, private = train(binary, task, "--sealed"), train(binary, task, "--epsilon", epsilon)
     yield "sealed, CPU seconds", sealed.cpu
     yield "private, CPU seconds", private.cpu
     yield "ratio", private.cpu / sealed.cpu
@@ -96,7 +96,7 @@ def train_for_a_year(binary: Path, task: Task, edition: int) -> float:
         files = [folder / f"bank-{number}.csv" for number in range(len(task.banks))]
         for file, rows in zip(files, task.banks, strict=True):
             rows.to_csv(file, index=False)
-            file.with_suffix(".toml").write_text(run("schema", "infer", str(file), "--target", task.target))
+            file.with_suffix(".toml").write_text(run("schema", "infer", str(file), "--target", task.target, "--exact"))
         schema = folder / "schema.toml"
         schema.write_text(run("schema", "check", *(str(file.with_suffix(".toml")) for file in files)))
         job_file = write_job_file(schema, "boost", len(files), edition)

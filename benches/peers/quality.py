@@ -1,4 +1,4 @@
-"""Compares the average precision of the default boosted trees with XGBoost's on many tables.
+"""Compares the average precision of exact boosted trees with XGBoost's on many tables.
 
 XGBoost trains on the pooled rows with its default of 256 bins. A second XGBoost model with 64 bins shows how much a
 small change of settings moves the figure by chance. Prints the differences from the first model as Markdown.
@@ -26,7 +26,7 @@ def measure_xgboost(task: Task, bins: int) -> float:
 
 def measure_quorate(binary: Path, task: Task) -> float:
     """Returns the average precision of 100 trees that the banks train together."""
-    scores = together(binary, task, "boost").scores
+    scores = together(binary, task, "boost", ("--exact",)).scores
     return judged(task.later[task.target].to_numpy(), scores)[0]
 
 

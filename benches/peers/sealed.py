@@ -1,4 +1,4 @@
-"""Measures the default sealed trees through real services: their cost, quality or leakage.
+"""Measures sealed trees through real services: their cost, quality or leakage.
 
     sealed.py target/release/quorate cost [--rows 100000] [--delay-ms 5]
     sealed.py target/release/quorate quality [--seed 11] [--seeds 3] [--only TEXT] [--json]
@@ -30,8 +30,14 @@ from tables import HIDDEN_TASKS, LARGE_TASKS, TASKS, Task
 
 BANKS = 3
 LATER_ROWS = 1_000
+SEALED = ("--sealed",)
 
 Figures = Iterator[tuple[str, float]]
+
+
+def train_sealed(binary: Path, task: Task) -> Trained:
+    """Trains sealed trees with their defaults."""
+    return together(binary, task, "boost", SEALED, serve=partial(Services, authority_count=2))
 
 
 def train_behind_relay(
@@ -53,19 +59,19 @@ def measure_cost(binary: Path, rows: int, delay_ms: float) -> Figures:
     task = Task(banks, whole.iloc[-LATER_ROWS:], "y")
     exact, _ = train_behind_relay(binary, task, ("--exact",), 0)
     yield "exact, CPU seconds", exact.cpu
-    sealed, sent = train_behind_relay(binary, task, (), 0)
+    sealed, sent = train_behind_relay(binary, task, SEALED, 0)
     yield "sealed, CPU seconds", sealed.cpu
     yield "ratio", sealed.cpu / exact.cpu
     for role, size in zip(("searcher", "dealer", "aggregator"), sent, strict=True):
         yield f"{role}, MB sent", size / 1e6
     yield "seconds without delay", sealed.seconds
-    delayed, _ = train_behind_relay(binary, task, (), delay_ms)
+    delayed, _ = train_behind_relay(binary, task, SEALED, delay_ms)
     yield "seconds that the delay adds", delayed.seconds - sealed.seconds
 
 
 def measure_share(binary: Path, task: Task) -> float:
-    """Returns the share of XGBoost's average precision that the default trees reach."""
-    trained = together(binary, task, "boost", serve=partial(Services, authority_count=2))
+    """Returns the share of XGBoost's average precision that sealed trees reach."""
+    trained = train_sealed(binary, task)
     precision, _ = judged(task.later[task.target].to_numpy(), trained.scores)
     return precision / measure_xgboost(task, 256)
 
@@ -91,7 +97,7 @@ def measure_difference(binary: Path, seed: int) -> Figures:
 
     def score(whole: pd.DataFrame) -> np.ndarray:
         task = Task([whole.iloc[bank::BANKS] for bank in range(BANKS)], possible, "y")
-        scores = together(binary, task, "boost", serve=partial(Services, authority_count=2)).scores
+        scores = train_sealed(binary, task).scores
         positive = np.asarray(scores).reshape(len(possible), -1)[:, -1]
         return np.asarray(np.log(positive / (1 - positive)))
 

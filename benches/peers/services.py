@@ -9,7 +9,7 @@ import subprocess
 import threading
 import time
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -60,6 +60,10 @@ class Services:
     route: Callable[[str], str] = str
     routes: dict[str, str] = field(default_factory=dict)
     authority_count: int = 1
+    #: Whether the roles keep their default policies and budgets. Otherwise they allow any job, which suits only public or
+    #: invented data.
+    has_defaults: bool = False
+    consenting: set[str] = field(default_factory=set)
 
     def __enter__(self) -> Self:
         suffixes = ["", *(f"-{number}" for number in range(2, self.authority_count + 1))]
@@ -69,6 +73,7 @@ class Services:
         # With threshold schemes the authority decrypts what the aggregator has.
         for suffix in suffixes:
             flags = ["--name", f"auth{suffix}", "--aggregator", self.routes["aggregator"]]
+            flags += [] if self.has_defaults else ["--max-epsilon", "inf", "--any-data-set"]
             self.start(f"authority{suffix}", flags)
         self.start("aggregator", self.list_authority_flags())
         self.command(["job", "list"])
@@ -83,6 +88,17 @@ class Services:
     def list_authority_flags(self) -> list[str]:
         """Returns the flags that name all authorities to an aggregator or a party."""
         return [f"--authority={url}" for role, url in self.routes.items() if role != "aggregator"]
+
+    def name_trees(self) -> str:
+        """Returns the line of a job file for sealed trees, or with one authority for exact ones."""
+        return "sealed = true\n" if self.authority_count > 1 else "exact = true\n"
+
+    def consent(self, names: Iterable[str]) -> None:
+        """Lets the stores of these parties allow any job, unless they keep their defaults."""
+        for name in set() if self.has_defaults else set(names) - self.consenting:
+            line = [str(self.binary), "party", "decide", "--store", str(self.folder / name)]
+            subprocess.run([*line, "--insecure-any-job"], capture_output=True, check=True)
+            self.consenting.add(name)
 
     def start(self, role: str, arguments: list[str]) -> None:
         """Starts a service at its address."""
@@ -127,6 +143,7 @@ class Services:
     ) -> Run:
         """As `run_job`, for a job that these arguments of `quorate job create` describe."""
         names = names or [f"bank-{number}" for number in range(len(files))]
+        self.consent(names)
         before = {role: measure(process.pid) for role, process in self.running.items()}
         begun = time.monotonic()
         ident = self.command(["job", "create", *settings])

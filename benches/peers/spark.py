@@ -1,4 +1,4 @@
-"""Boosted trees on a frame of Spark, beside `xgboost.spark` on the same rows.
+"""Exact boosted trees on a frame of Spark, beside `xgboost.spark` on the same rows.
 
 Needs the wheel of `make python`, PySpark and Java. One bank has the rows, and two others have 1,000 each. The CPU time covers reading,
 Spark's driver and executors, and all roles of Quorate. It leaves out the start of Spark.
@@ -68,11 +68,11 @@ def measure(folder: Path, rows: int) -> dict[str, float]:
     others = [frame.iloc[rows + bank :: 2] for bank in range(2)]
     for part in range(EXECUTORS):
         frame.iloc[part:rows:EXECUTORS].to_parquet(folder / f"{part}.parquet", index=False)
-    schema = quorate.Schema.infer(frame.head(100_000), "y")
+    schema = quorate.Schema.infer(frame.head(100_000), "y", exact=True)
 
     def train_quorate(first: Any) -> None:
         with quorate.local(parties=3, authorities=1) as q:
-            job = q.create(quorate.Boost(schema, TREES, 6, sealed=False, parties=3))
+            job = q.create(quorate.Boost(schema, TREES, 6, exact=True, parties=3))
             q.run(lambda party: party.open(job).fit([first, *others][party.index]))
 
     ours, theirs = (time_on_spark(folder, train) for train in (train_quorate, train_xgboost))

@@ -1,8 +1,8 @@
 """Compares the CPU time of all roles with that of an earlier build, and that of reasons with XGBoost's.
 
-`private` trains private trees on 3 x 300,000 rows. `example` runs the README's `quorate train`.
+`private` trains private trees on 3 x 300,000 rows. `example` runs `quorate train --sealed` on the example tables.
 `alignment` runs until three parties with 284,807 rows each have their common rows, with reading.
-`reasons` explains 10,000 rows with the default trees over 30 columns.
+`reasons` explains 10,000 rows with sealed trees over 30 columns. The earlier build must have `--sealed`.
 
     speed.py target/release/quorate [EARLIER/quorate] [--only private] [--json]
 """
@@ -42,16 +42,16 @@ def time_command(binary: Path, folder: Path, *words: str | Path) -> float:
 def compare_private(binary: Path, earlier: Path, folder: Path) -> tuple[float, float]:
     files = large.write_banks(large.draw_rare_cases(900_000), folder)
     this, peer = (
-        large.train(build, files, sealed=True, more=("--epsilon", "4")).cpu
-        for build in (binary, earlier)
+        large.train(build, files, protection="private").cpu for build in (binary, earlier)
     )
     return this, peer
 
 
 def compare_example(binary: Path, earlier: Path, folder: Path) -> tuple[float, float]:
     files = sorted(EXAMPLES.glob("bank-[123]-may.csv"))
+    flags = ("--target", "fraud", "--sealed")
     this, peer = (
-        time_command(build, folder, "train", *files, "--target", "fraud", "--out", f"{at}.json")
+        time_command(build, folder, "train", *files, *flags, "--out", f"{at}.json")
         for at, build in enumerate((binary, earlier))
     )
     return this, peer
@@ -68,7 +68,7 @@ def compare_reasons(binary: Path, _: Path, folder: Path) -> tuple[float, float]:
     large.train(
         binary,
         large.write_banks(rows, folder),
-        sealed=True,
+        protection="sealed",
         model=folder / "model.json",
     )
     rows.head(EXPLAINED_ROWS).to_csv(folder / "rows.csv", index=False)

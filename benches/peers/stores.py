@@ -1,6 +1,7 @@
 """Measures the files that boosted trees over a wide table leave in each store, while the services still run.
 
 The sizes include free pages and the write-ahead log of SQLite. A party's copy of its table is listed apart.
+The trees are exact, or sealed with `--authorities 2`.
 
     stores.py target/release/quorate [--trees 100] [--columns 2000] [--rows 3000] [--authorities 1] [--json]
 """
@@ -86,7 +87,7 @@ def main() -> None:
         Services(args.binary.resolve(), Path(name), authority_count=args.authorities) as services,
     ):
         folder = Path(name)
-        run = services.run_job(job, write_tables(folder, args.rows, names))
+        run = services.run_job(services.name_trees() + job, write_tables(folder, args.rows, names))
         sizes = {"aggregator_at_end": count_megabytes(folder / "aggregator")}
         is_erased = wait_for_erasure(services, run.job)
         sizes |= {role: count_megabytes(folder / role) for role in services.running}

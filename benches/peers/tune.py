@@ -44,10 +44,10 @@ def main() -> None:
     args = parser.parse_args()
     rows = pd.read_csv(args.table).drop(columns=["id", "fold"], errors="ignore")
     rows = rows.sample(min(args.rows, len(rows)), random_state=1).reset_index(drop=True)
-    schema = quorate.Schema.infer(rows, args.target)
+    schema = quorate.Schema.infer(rows, args.target, exact=True)
     training = quorate.Boost(schema, parties=BANKS)
     with quorate.local(parties=BANKS) as q:
-        job = q.create(quorate.Tune(training, tries=args.settings, parties=BANKS))
+        job = q.create(quorate.Tune(training, tries=args.settings, parties=BANKS, exact=True))
         found = q.run(lambda bank: bank.open(job).tune(rows.iloc[bank.index :: BANKS]))[0]
     features = pd.get_dummies(rows.drop(columns=args.target)).astype(float)
     truth = (rows[args.target].astype(str) == schema.fields["classes"][1]).to_numpy()

@@ -1,6 +1,7 @@
 """Compares the CPU time and the disk syncs of two builds of Quorate, over all roles.
 
-The builds run alternately. The figures are medians. Counting syncs requires strace.
+The builds run alternately. The figures are medians. Counting syncs requires strace. Both builds must
+have `party decide --insecure-any-job`.
 
     versions.py target/release/quorate EARLIER/quorate [--repeats 5] [--only trees] [--json]
 """
@@ -70,7 +71,7 @@ def prepare_trees(folder: Path) -> Workload:
     kind = "{ numeric = { offset = 0.0, scale_log2 = 7 } }"
     columns = ", ".join(f'{{ name = "{name}", kind = {kind} }}' for name in rows.columns[:-1])
     job = f"{TREES_JOB}columns = [{columns}]\n"
-    return lambda services: services.run_job(job, files)
+    return lambda services: services.run_job(services.name_trees() + job, files)
 
 
 WORKLOADS = {"rounds": prepare_rounds, "mean": prepare_mean, "trees": prepare_trees}

@@ -107,7 +107,7 @@ def write_files(binary: Path, case: Case, folder: Path) -> list[Path]:
     for number, block in enumerate(case.blocks):
         file = folder / f"bank-{number}.csv"
         frame[["id", *block, *(["y"] if number == 0 else [])]].to_csv(file, index=False)
-        line = [str(binary), "schema", "infer", str(file), "--identifier", "id"]
+        line = [str(binary), "schema", "infer", str(file), "--identifier", "id", "--exact"]
         line += ["--target", "y"] if number == 0 else []
         schema = subprocess.run(line, capture_output=True, check=True).stdout
         file.with_suffix(".toml").write_bytes(schema)
@@ -149,7 +149,8 @@ def train(
         with ALIGNING:
             urls = [f"http://127.0.0.1:{free_port()}" for _ in range(authorities)]
             for number, url in enumerate(urls):
-                start("authority", f"authority-{number}", ["--listen", url.removeprefix("http://")])
+                flags = ["--listen", url.removeprefix("http://"), "--enrolment", "open"]
+                start("authority", f"authority-{number}", flags)
             services.urls["aggregator"] = f"http://127.0.0.1:{free_port()}"
             services.start("aggregator", [f"--authority={through(url)}" for url in urls])
             create = ["job", "create", "--model", "boost", "--rounds", str(TREES), "--vertical"]
@@ -158,6 +159,7 @@ def train(
             job = services.command([*create, *(["--lone-scores"] if is_pair else [])])
             common = ["--job", job, "--aggregator", through(services.urls["aggregator"])]
             common += [f"--authority={url}" for url in urls]
+            services.consent(file.stem for file in files)
             begun, parties = time.monotonic(), []
             for file in files:
                 own = ["--scores", str(scores)] if file == files[0] else ["--seen-alone"]

@@ -51,7 +51,7 @@ def measure(binary: Path, rows: int, seed: int, folder: Path) -> Iterator[tuple[
         kept.iloc[bank::3].to_csv(folder / name, index=False)
     later.to_csv(folder / "later.csv", index=False)
     settings = ["--target", "fraud", "--weight", "weight", "--validation-fraction", "0.2"]
-    for kind, flags in (("sealed", []), ("exact", ["--exact"])):
+    for kind, flags in (("sealed", ["--sealed"]), ("exact", ["--exact"])):
         run("train", *banks, *settings, *flags, "--out", f"{kind}.json")
         scores = pd.read_csv(run("predict", f"{kind}.json", "later.csv")).iloc[:, -1].to_numpy()
         yield f"{kind}, mean score", scores.mean() / later.fraud.mean()
