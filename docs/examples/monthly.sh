@@ -1,6 +1,8 @@
 #!/bin/sh
 # One bank's month, for cron. `monthly.sh 2026-06` checks 2026-06.csv, takes part in the job with the
 # title 2026-06, and replaces live.json. Further arguments go to the party; see `quorate month --help`.
+# Once, before the first month: `quorate party decide --store DIR --schema schema.toml --date COLUMN`.
+# That allows private jobs, with a budget for each month.
 # Exit status 0: live.json is this month's model. Otherwise it is unchanged: after 1 a step failed, and
 # after 3 a person must decide.
 #

@@ -14,7 +14,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Any other flags of the role, for example:
+# Any other flags of the role. A party's budget and consents are in its store instead (`quorate party decide`). For an authority:
 #   min-k: 3
 #   require-privacy: true
 #   data-set: [books, trips]
@@ -34,8 +34,9 @@ cron:
   deadlineSeconds: 21600
 
 # With `folder`, a party's CronJob runs `quorate month` there. The folder is on one of `volumeMounts`, must be writable, and has
-# schema.toml and the exports. `settings` here are flags of that command, such as `adapt: true`. Without `folder`, the CronJob
-# runs `quorate party` on the table `settings.data`, which suits sums, but checks no export and has no monthly budgets.
+# schema.toml and the exports. The store needs `quorate party decide --date` first. `settings` here are flags of `quorate month`,
+# such as `adapt: true`. Without `folder`, the CronJob runs `quorate party` on the table `settings.data`, which checks no export
+# and has no monthly budgets. That suits sums, which need `quorate party decide --vectors`.
 month:
   folder: ""
   settings: {}
