@@ -55,6 +55,10 @@ class Counts:
         is_root = np.isinf(self.low).all(1) & np.isinf(self.high).all(1)
         return float(np.average(self.frauds[is_root], weights=1 / self.variance[is_root]))
 
+    def find_patterns(self, values: np.ndarray) -> np.ndarray:
+        """Returns what each row would add to each count, if it were a fraud."""
+        return find_members(self.low, self.high, values)
+
 
 def find_members(low: np.ndarray, high: np.ndarray, values: np.ndarray) -> np.ndarray:
     """Returns for each box and row whether the box holds the row."""
@@ -98,6 +102,16 @@ class Tree:
             threshold = exported["split_conditions"][twin]
             self.high[left, column] = min(self.high[node, column], threshold)
             self.low[right, column] = max(self.low[node, column], threshold)
+
+
+def read_trees(state: Any, export_file: Path) -> list[Tree]:
+    """Returns the trees in a model file's state."""
+    export = json.loads(export_file.read_text())["learner"]
+    columns = [COLUMNS.index(name) for name in export["feature_names"]]
+    twins = export["gradient_booster"]["model"]["trees"]
+    return [
+        Tree(tree["nodes"], twin, columns) for tree, twin in zip(state["trees"], twins, strict=True)
+    ]
 
 
 @dataclass
@@ -155,12 +169,7 @@ def read_counts(model_file: Path, export_file: Path, known: Rows) -> Counts:
     model = json.loads(model_file.read_text())
     settings = model["workload"]["boost"]
     state = model["state"]["progress"]["Boost"]
-    export = json.loads(export_file.read_text())["learner"]
-    columns = [COLUMNS.index(name) for name in export["feature_names"]]
-    twins = export["gradient_booster"]["model"]["trees"]
-    trees = [
-        Tree(tree["nodes"], twin, columns) for tree, twin in zip(state["trees"], twins, strict=True)
-    ]
+    trees = read_trees(state, export_file)
     members = [find_members(tree.low, tree.high, known.values) for tree in trees]
 
     def score_before(round_number: int, last_bundle: int) -> np.ndarray:

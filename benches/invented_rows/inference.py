@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
-from counts import DEPTH, Counts, find_members
+from counts import DEPTH, Counts
+from rules import LeafCounts
 from scipy import sparse
 from scipy.special import softmax
 
@@ -25,7 +26,9 @@ PENALTY = 1.0
 LEAST_SLOPE = 0.1
 
 
-def weigh_candidates(counts: Counts, imitated: np.ndarray, candidates: np.ndarray) -> np.ndarray:
+def weigh_candidates(
+    counts: Counts | LeafCounts, imitated: np.ndarray, candidates: np.ndarray
+) -> np.ndarray:
     """Returns for each candidate the log-likelihood ratio of its being one of the frauds.
 
     The unknown frauds count as Gaussian noise, with the covariance of the stand-ins. The Woodbury
@@ -33,8 +36,8 @@ def weigh_candidates(counts: Counts, imitated: np.ndarray, candidates: np.ndarra
     """
     scale = (counts.variance**-0.5).astype(np.float32)[:, None]
     total = max(counts.estimate_total(), 1.0)
-    stand_ins = find_members(counts.low, counts.high, imitated[:STAND_INS]) * scale
-    patterns = find_members(counts.low, counts.high, candidates) * scale
+    stand_ins = counts.find_patterns(imitated[:STAND_INS]) * scale
+    patterns = counts.find_patterns(candidates) * scale
     residual = counts.frauds * scale[:, 0] - total * stand_ins.mean(1)
     gram = (stand_ins.T @ stand_ins).astype(float) + np.eye(STAND_INS) * STAND_INS / total
     explained = np.linalg.solve(gram, stand_ins.T @ patterns).astype(np.float32)

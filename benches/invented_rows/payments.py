@@ -24,6 +24,8 @@ INVENTED_ROWS = 5_000
 #: Copies of each invented honest row. They keep the model's scores low where frauds are likely.
 HONEST_COPIES = 10
 INVENTED_FRAUDS = 200
+#: Copies of each invented row in each class, against private rules.
+BALANCED_COPIES = 2
 
 
 @dataclass
@@ -102,8 +104,8 @@ def imitate_frauds(table: Rows, count: int, rng: np.random.Generator) -> np.ndar
     return np.column_stack(columns)
 
 
-def invent_rows(imitated: np.ndarray, rng: np.random.Generator) -> Rows:
-    """Returns the member's file. Its labels are random, so the servers' noise chooses the splits.
+def invent_values(imitated: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Returns rows that lie wherever frauds are likely.
 
     A third of the cells take a column's extremes. Each extreme fills only one bin, which moves the
     other cuts to the middle, where a split says most about a row.
@@ -116,6 +118,25 @@ def invent_rows(imitated: np.ndarray, rng: np.random.Generator) -> Rows:
         np.quantile(imitated[:, column], quantiles[:, column], method="nearest")
         for column in range(len(COLUMNS))
     ]
-    values = np.column_stack(columns)
+    return np.column_stack(columns)
+
+
+def invent_rows(imitated: np.ndarray, rng: np.random.Generator) -> Rows:
+    """Returns the member's file against sealed trees. With random labels, the servers' noise chooses the splits."""
+    values = invent_values(imitated, rng)
     honest = Rows.label(values, is_fraud=False, copies=HONEST_COPIES)
     return honest + Rows.label(values[:INVENTED_FRAUDS], is_fraud=True)
+
+
+def invent_balanced_rows(
+    imitated: np.ndarray, honest: np.ndarray, rng: np.random.Generator
+) -> Rows:
+    """Returns the member's file against private rules. `honest` rows, labelled as frauds, offset the others' rows.
+
+    At even odds, every candidate's score is near 0, so chance chooses the conditions. With rare frauds and random
+    labels, empty conditions would win, whose leaves say little.
+    """
+    values = invent_values(imitated, rng)
+    negative = Rows.label(values, is_fraud=False, copies=BALANCED_COPIES)
+    positive = Rows.label(values, is_fraud=True, copies=BALANCED_COPIES)
+    return negative + positive + Rows.label(honest, is_fraud=True)
