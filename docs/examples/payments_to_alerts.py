@@ -1,9 +1,10 @@
 """From raw payments to alerts, at five banks whose cards pay at the same terminals.
 
-    python payments_to_alerts.py [--seeds 3] [--json]
+    python payments_to_alerts.py [--seeds 3] [--sealed] [--json]
 
-Each bank computes window features in DuckDB. Together they count each week's frauds by terminal, and train trees. Each
-bank then adapts the trees to a column that only it has. The figures are average precisions on the last two weeks.
+Each bank computes window features in DuckDB. Together they count each week's frauds by terminal, and train private
+trees. Each bank then adapts the trees to a column that only it has. The figures are average precisions on the last two
+weeks. With --sealed, the trees have no epsilon, so a member who invents rows can rebuild frauds.
 """
 
 from __future__ import annotations
@@ -78,7 +79,7 @@ def count_week(q: quorate.Local, banks: list[pd.DataFrame], week: int) -> quorat
     """Returns the frauds of all banks in one week, by terminal."""
     period = f"2026-w{week + 2:02}"
     table = quorate.RiskTable(
-        key="terminal", period=period, label_days=LABEL_DAYS, epsilon=4, cells=8192, parties=BANKS
+        key="terminal", period=period, label_days=LABEL_DAYS, cells=8192, parties=BANKS
     )
     job_id = q.create(table)
 
@@ -91,17 +92,22 @@ def count_week(q: quorate.Local, banks: list[pd.DataFrame], week: int) -> quorat
     return q.run(count)[0]
 
 
-def train_together(tables: list[pd.DataFrame], trees: int) -> quorate.Model:
-    """Trains sealed trees on all columns of the tables."""
-    schema = quorate.Schema.join(*(quorate.Schema.infer(table, "fraud") for table in tables))
+def train_together(tables: list[pd.DataFrame], sealed: bool, trees: int | None) -> quorate.Model:
+    """Trains private or sealed trees on all columns of the tables."""
+    schemas = [quorate.Schema.infer(table, "fraud", exact=sealed) for table in tables]
+    spec = quorate.Boost(
+        quorate.Schema.join(*schemas),
+        trees=trees,
+        validation_fraction=0.2,
+        sealed=sealed,
+        parties=BANKS,
+    )
     with quorate.local(parties=BANKS) as q:
-        job_id = q.create(
-            quorate.Boost(schema, trees=trees, validation_fraction=0.2, parties=BANKS)
-        )
+        job_id = q.create(spec)
         return q.run(lambda party: party.open(job_id).fit(tables[party.index]))[0]
 
 
-def run(seed: int, trees: int = 100) -> dict[str, float]:
+def run(seed: int, sealed: bool = False, trees: int | None = None) -> dict[str, float]:
     """Returns the mean average precision over the banks, for each model."""
     banks = [compute_features(own) for own in generate_payments(np.random.default_rng(seed))]
     print(f"seed {seed}: counting the frauds of each week", file=sys.stderr)
@@ -115,8 +121,8 @@ def run(seed: int, trees: int = 100) -> dict[str, float]:
     earlier = [rows[(rows["time"] >= first) & (rows["time"] < last)] for rows in banks]
     later = [rows[rows["time"] >= test] for rows in banks]
     print(f"seed {seed}: training without and with the risk table", file=sys.stderr)
-    plain = train_together([rows[[*SHARED, "fraud"]] for rows in earlier], trees)
-    joint = train_together([rows[[*SHARED, RISK, "fraud"]] for rows in earlier], trees)
+    plain = train_together([rows[[*SHARED, "fraud"]] for rows in earlier], sealed, trees)
+    joint = train_together([rows[[*SHARED, RISK, "fraud"]] for rows in earlier], sealed, trees)
     adapted = [joint.adapt(rows[[*SHARED, RISK, "device_score", "fraud"]]) for rows in earlier]
 
     alerts = later[0].iloc[adapted[0].alerts(later[0], number=3)]
@@ -148,9 +154,11 @@ def main() -> None:
     """Prints the mean figures of several seeds."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, default=1)
+    parser.add_argument("--sealed", action="store_true", help="train 100 sealed trees")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
-    means = pd.DataFrame([run(seed) for seed in range(args.seeds)]).mean()
+    trees = 100 if args.sealed else None
+    means = pd.DataFrame([run(seed, args.sealed, trees) for seed in range(args.seeds)]).mean()
     print(json.dumps(means.to_dict()) if args.json else means.round(3).to_string())
 
 

@@ -52,7 +52,7 @@ def parse_arguments() -> argparse.Namespace:
 
 @contextmanager
 def start_trial(arguments: argparse.Namespace, seed: int) -> Iterator[Trial]:
-    """Gives each run its own services, so that it has a full privacy budget and frees its disk space."""
+    """Gives each run its own services, so that it frees its disk space."""
     with nullcontext() if arguments.pooled else start_services() as services:
         yield Trial(seed, services, arguments.banking77)
 

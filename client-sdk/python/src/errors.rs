@@ -102,6 +102,9 @@ pub(crate) fn of_party(py: Python<'_>, error: &PartyError) -> PyErr {
             let text = format!("{error}. In Python: party.approve(job), or party.decide(...)");
             coded::<Refused>(py, "NO_CONSENT", text)
         }
+        PartyError::SeenAlone { .. } => {
+            misused(py, format!("{error}. In Python: Party(..., seen_alone=True)"))
+        }
         PartyError::Repeated { round, before } => {
             let text = format!(
                 "these values were given to job {before} already, and the other parties do not repeat theirs: whoever \

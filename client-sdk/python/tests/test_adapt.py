@@ -33,11 +33,13 @@ def payments(seed, rows=3000):
     )
 
 
-@pytest.fixture(scope="module", params=[{}, {"epsilon": 8}, {"sealed": False}], ids=str)
+@pytest.fixture(scope="module", params=[{"sealed": True}, {"epsilon": 8}, {"exact": True}], ids=str)
 def joint(request):
     tables = [payments(bank)[SHARED] for bank in range(3)]
     settings = {"trees": 8, "depth": 3, "validation_fraction": 0.2, "parties": 3}
-    spec = quorate.Boost(quorate.Schema.infer(tables[0], "fraud"), **settings, **request.param)
+    spec = quorate.Boost(
+        quorate.Schema.infer(tables[0], "fraud", exact=True), **settings, **request.param
+    )
     with quorate.local(parties=3) as q:
         job = q.create(spec)
         return q.run(lambda party: party.open(job).fit(tables[party.index]))[0]
@@ -63,7 +65,7 @@ def test_every_export_of_an_adapted_model_gives_its_scores(joint, tmp_path, caps
     assert "not for sharing" in card and "What the job revealed" not in card
     for make in (quorate.Evaluate, quorate.Continue, quorate.Audit):
         with pytest.raises(quorate.Error, match="an adapted model describes your own rows"):
-            make(model, parties=3).to_dict()
+            make(model, parties=3, exact=True).to_dict()
     model.save(tmp_path / "adapted.json")
     later.to_csv(tmp_path / "later.csv", index=False)
     files = [str(tmp_path / name) for name in ("adapted.json", "later.csv")]
@@ -78,7 +80,7 @@ def test_a_model_scores_files_streams_and_empty_batches(joint, tmp_path):
     assert (pickle.loads(pickle.dumps(joint)).scores(tmp_path / "rows.csv") == scores).all()
     stream = pa.Table.from_pandas(rows).to_reader(7)
     assert (joint.alerts(stream, number=3, amount="amount") == alerts).all()
-    assert quorate.Schema.infer(str(tmp_path / "rows.csv"), "fraud").target == "fraud"
+    assert quorate.Schema.infer(str(tmp_path / "rows.csv"), "fraud", exact=True).target == "fraud"
     for empty in (rows.head(0), tmp_path / "none.csv", {"amount": [], "channel": []}):
         assert joint.scores(empty).shape == (0, 2) and joint.features(empty).shape == (0, 4)
         assert len(joint.alerts(empty, share=0.5, amount="amount")) == 0
@@ -115,7 +117,7 @@ def test_an_adapted_model_and_its_exports_read_their_banks_table(joint, tmp_path
     later = payments(9, 300)
     scores = joint.adapt(payments(0)).scores(later)[:, 1]
     lines = 'rename.Betrag = "amount"\nunits.amount = -0.01\nvalues.channel = { W = "web", S = "shop" }\n'
-    quorate.Schema.infer(as_kept(payments(0)), "fraud").save(tmp_path / "own.toml")
+    quorate.Schema.infer(as_kept(payments(0)), "fraud", exact=True).save(tmp_path / "own.toml")
     (tmp_path / "own.toml").write_text(lines + (tmp_path / "own.toml").read_text())
     joint.adapt(as_kept(payments(0)), schema=tmp_path / "own.toml").save(tmp_path / "own.json")
 
@@ -136,7 +138,7 @@ def test_xgboost_reads_the_cents_of_an_adapted_model(joint, tmp_path):
     own, later = (
         rows.assign(amount=100 * rows["amount"]) for rows in (payments(0), payments(9, 300))
     )
-    quorate.Schema.infer(own, "fraud").save(tmp_path / "own.toml")
+    quorate.Schema.infer(own, "fraud", exact=True).save(tmp_path / "own.toml")
     (tmp_path / "own.toml").write_text(
         "units.amount = 0.01\n" + (tmp_path / "own.toml").read_text()
     )

@@ -17,11 +17,13 @@ def make_table(seed, is_reversed=False):
 
 
 def test_reversed_labels_stop_their_party_or_keep_the_good_model(tmp_path):
-    schema, path = quorate.Schema.infer(make_table(0), "fraud"), tmp_path / "model.json"
+    schema, path = quorate.Schema.infer(make_table(0), "fraud", exact=True), tmp_path / "model.json"
     with quorate.local(parties=3) as q:
 
         def create():
-            return q.create(quorate.Train(schema, model="logistic", rounds=5, parties=3))
+            return q.create(
+                quorate.Train(schema, model="logistic", rounds=5, parties=3, exact=True)
+            )
 
         def train(tables):
             job = create()

@@ -39,9 +39,9 @@ def scored(model, rows, folder):
 def test_banks_are_as_good_as_xgboost_on_all_rows(name, target, tmp_path):
     rows = rows_of(name).iloc[:12000]
     train, test = rows.iloc[:9000], rows.iloc[9000:]
-    schema = quorate.Schema.infer(train, target)
+    schema = quorate.Schema.infer(train, target, exact=True)
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=40, depth=4, sealed=False))
+        job = q.create(quorate.Boost(schema, parties=3, trees=40, depth=4, exact=True))
 
         def bank(party):
             own = train.iloc[party.index :: 3]
@@ -105,7 +105,7 @@ def test_banks_are_as_good_as_xgboost_on_all_rows(name, target, tmp_path):
 @pytest.mark.parametrize("sealed", [False, True])
 def test_a_number_is_predicted_and_held_out_rows_end_the_training(sealed, tmp_path):
     rows = rows_of("credit_default").iloc[:6000]
-    schema = quorate.Schema.infer(rows.drop(columns="bill_amt1"))
+    schema = quorate.Schema.infer(rows.drop(columns="bill_amt1"), exact=True)
     spec = quorate.Boost(
         schema,
         parties=3,
@@ -115,6 +115,7 @@ def test_a_number_is_predicted_and_held_out_rows_end_the_training(sealed, tmp_pa
         validation_fraction=0.2,
         options={"learning_rate": 0.9, "patience": 2},
         sealed=sealed,
+        exact=not sealed,
     )
     with quorate.local(parties=3) as q:
         job = q.create(spec)
@@ -149,7 +150,7 @@ def test_columns_of_every_kind_mean_the_same_to_xgboost(tmp_path):
     )
     score = rows["flag"] * 2 + (rows["day"].dt.month > 6) + (rows["place"] == "EAST")
     rows["late"] = score + 2 * rows["marks"].isna() + (rows["gaps"] > 60) > 2
-    schema = quorate.Schema.infer(rows.drop(columns=["day", "marks"]), "late")
+    schema = quorate.Schema.infer(rows.drop(columns=["day", "marks"]), "late", exact=True)
     days = {"of": "days", "offset": 20600.0, "scale_log2": 9, "missing": "refused"}
     marks = {"of": "number", "offset": 0.0, "scale_log2": 5, "missing": "marked"}
     kinds = {"day": days, "marks": marks}
@@ -158,7 +159,7 @@ def test_columns_of_every_kind_mean_the_same_to_xgboost(tmp_path):
         dict(schema.fields) | {"columns": [*schema.fields["columns"], *columns]}
     )
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=12, depth=4))
+        job = q.create(quorate.Boost(schema, parties=3, trees=12, depth=4, sealed=True))
         trained = q.run(lambda bank: bank.open(job).fit(rows.iloc[bank.index :: 3]))
     model = trained[0]
     shouted = rows.assign(place=rows["place"].str.upper())
@@ -175,9 +176,11 @@ def test_the_best_settings_are_a_job():
     rows = rows_of("credit_default").iloc[:1500]
     # The settings of the training are tried, too: these learn so few rows by heart.
     bold = {"l2": 5.0, "gamma": 0.0, "colsample": 1.0}
-    training = quorate.Boost(quorate.Schema.infer(rows, "default"), parties=3, options=bold)
+    training = quorate.Boost(
+        quorate.Schema.infer(rows, "default", exact=True), parties=3, options=bold, sealed=True
+    )
     ranges = {"trees": [2, 10], "depth": [1, 3], "learning_rate": [0.1, 1.0]}
-    spec = quorate.Tune(training, parties=3, tries=6, options={"ranges": ranges})
+    spec = quorate.Tune(training, parties=3, tries=6, options={"ranges": ranges}, exact=True)
     with quorate.local(parties=3) as q:
         job = q.create(spec)
         found = q.run(lambda bank: bank.open(job).tune(rows.iloc[bank.index :: 3]))

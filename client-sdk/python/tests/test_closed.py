@@ -27,10 +27,10 @@ def list_open(folder):
 def test_no_written_file_is_open_to_other_users(usual_umask, tmp_path):
     amounts = np.random.default_rng(1).integers(1, 400, (3, 400))
     tables = [pd.DataFrame({"amount": own, "fraud": (own > 300).astype(int)}) for own in amounts]
-    schema = quorate.Schema.infer(tables[0], "fraud")
+    schema = quorate.Schema.infer(tables[0], "fraud", exact=True)
     schema.save(tmp_path / "schema.toml")
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, trees=2, parties=3))
+        job = q.create(quorate.Boost(schema, trees=2, parties=3, sealed=True))
         model = q.run(lambda party: party.open(job).fit(tables[party.index]))[0]
         q.aggregator.dossier(job, out=tmp_path / "dossier.html")
         assert q.parties[0].store.parent.stat().st_mode & 0o077 == 0

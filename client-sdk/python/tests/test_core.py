@@ -16,6 +16,7 @@ import quorate_client as quorate
 from quorate_client import binary
 
 
+@pytest.mark.filterwarnings("error::UserWarning")
 def test_a_sum_in_a_notebook():
     with quorate.local(parties=3) as q:
         job = q.create(quorate.Sum(dim=3, max_abs=1000, parties=3))

@@ -7,6 +7,8 @@ from pathlib import Path
 import matplotlib
 import pytest
 
+from quorate_client import binary
+
 DOCS = Path(__file__).parents[3] / "docs"
 # The examples of each page continue from those of the page before it.
 PAGES = {"python": ["python.md"], "guide": ["training.md", "models.md", "changes.md"]}
@@ -29,8 +31,9 @@ def test_the_manuals_examples_run(page, monkeypatch, tmp_path):
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_the_readmes_examples_print_what_they_promise(capsys, monkeypatch):
-    monkeypatch.chdir(DOCS.parent)
+def test_the_readmes_examples_print_what_they_promise(capsys, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    binary.run("data", "banks", "--out", "banks")
     text = (DOCS.parent / "README.md").read_text() + (DOCS / "vectors.md").read_text()
     for code in re.findall(r"^```python\n(.*?)^```", text, re.M | re.S):
         # The README's test in Rust trains the default number of trees.
@@ -39,9 +42,9 @@ def test_the_readmes_examples_print_what_they_promise(capsys, monkeypatch):
     promised = re.findall(r"^print\(.*  # (.*)$", text, re.M)
     assert len(promised) == 2
     # `train` prints a table of its own first.
-    table, _, rest = capsys.readouterr().out.rpartition("\nall ")
-    assert "AP joint" in table
-    assert rest.splitlines()[1:] == promised
+    lines = capsys.readouterr().out.splitlines()
+    assert any("AP joint" in line for line in lines[:-2])
+    assert lines[-2:] == promised
 
 
 @pytest.mark.filterwarnings("ignore")

@@ -32,10 +32,10 @@ def evaluated(q, spec, rows):
 @pytest.mark.filterwarnings("ignore")
 def test_all_kinds_of_models_are_judged_as_by_scikit_learn(rows):
     train, new = rows.iloc[:5000], rows.iloc[5000:]
-    schema = quorate.Schema.infer(train.drop(columns="month"), "default")
+    schema = quorate.Schema.infer(train.drop(columns="month"), "default", exact=True)
     specs = [
-        quorate.Boost(schema, parties=3, trees=20, depth=3),
-        quorate.Train(schema, model="mlp", parties=3, rounds=3),
+        quorate.Boost(schema, parties=3, trees=20, depth=3, sealed=True),
+        quorate.Train(schema, model="mlp", parties=3, rounds=3, exact=True),
     ]
     truth = new["default"].to_numpy() == 1
     with quorate.local(parties=3) as q:
@@ -44,7 +44,7 @@ def test_all_kinds_of_models_are_judged_as_by_scikit_learn(rows):
             fit = q.run(lambda party, job=job: party.open(job).fit(train.iloc[party.index :: 3]))
             model, scores = fit[0], fit[0].scores(new)[:, 1]
             asked = quorate.Evaluate(
-                model, by=["month=2026-05..2026-06"], groups=["sex"], parties=3
+                model, by=["month=2026-05..2026-06"], groups=["sex"], parties=3, exact=True
             )
             found = evaluated(q, asked, new)
             assert found.all["rows"] == len(new)
@@ -65,8 +65,8 @@ def test_all_kinds_of_models_are_judged_as_by_scikit_learn(rows):
 
         # Scores of another system, here the last model's, from a column; and a month with other people.
         given = new.assign(chance=scores)[["chance", "age", "limit_bal", "default"]]
-        schema = quorate.Schema.infer(given, "default")
-        asked = quorate.Evaluate(schema, score="chance", parties=3)
+        schema = quorate.Schema.infer(given, "default", exact=True)
+        asked = quorate.Evaluate(schema, score="chance", parties=3, exact=True)
         before = evaluated(q, asked, given)
         assert abs(before.all["auc"] - roc_auc_score(truth, scores)) < 0.002
         young = given.assign(age=(given["age"] * 0.7).round())
@@ -78,12 +78,10 @@ def test_all_kinds_of_models_are_judged_as_by_scikit_learn(rows):
 @pytest.mark.filterwarnings("ignore")
 def test_alerts_are_chosen_by_precision_number_or_share(rows):
     train, new = rows.iloc[:6000].drop(columns="month"), rows.iloc[6000:]
-    schema = quorate.Schema.infer(train, "default")
+    schema = quorate.Schema.infer(train, "default", exact=True)
     with quorate.local(parties=3) as q:
         job = q.create(
-            quorate.Boost(
-                schema, parties=3, trees=20, depth=3, validation_fraction=0.4, sealed=False
-            )
+            quorate.Boost(schema, parties=3, trees=20, depth=3, validation_fraction=0.4, exact=True)
         )
         model = q.run(lambda party: party.open(job).fit(train.iloc[party.index :: 3]))[0]
         truth = new["default"].to_numpy() == 1
@@ -98,7 +96,9 @@ def test_alerts_are_chosen_by_precision_number_or_share(rows):
 
         # Groups are compared by the same alerts; and what is missing is named.
         gaps = new.assign(age=new["age"].where(np.arange(len(new)) % 4 > 0))
-        asked = quorate.Evaluate(model, groups=["sex"], alert_at="precision=0.5", parties=3)
+        asked = quorate.Evaluate(
+            model, groups=["sex"], alert_at="precision=0.5", parties=3, exact=True
+        )
         found = evaluated(q, asked, gaps)
         chosen = new.iloc[model.alerts(gaps, precision=0.5)]
         decided = (chosen["sex"] == "male").sum() / (new["sex"] == "male").sum()
@@ -108,24 +108,22 @@ def test_alerts_are_chosen_by_precision_number_or_share(rows):
 
 @pytest.mark.filterwarnings("ignore")
 def test_a_category_without_known_values_is_refused_with_what_to_write(rows):
-    schema = quorate.Schema.infer(rows.drop(columns="month"), "default")
+    schema = quorate.Schema.infer(rows.drop(columns="month"), "default", exact=True)
     with pytest.raises(quorate.Error, match=r"2026-04\.\.2026-06"):
-        quorate.Evaluate(schema, score="age", by=["month"], parties=3).to_dict()
+        quorate.Evaluate(schema, score="age", by=["month"], parties=3, exact=True).to_dict()
 
 
 @pytest.mark.filterwarnings("ignore")
 def test_an_audit_tells_what_attacks_find_and_a_fair_model_is_fairer(rows):
     train, new = rows.iloc[:6000].drop(columns="month"), rows.iloc[6000:]
-    schema = quorate.Schema.infer(train, "default")
+    schema = quorate.Schema.infer(train, "default", exact=True)
     own = {index: train.iloc[index::3] for index in range(3)}
     with quorate.local(parties=3) as q:
         job = q.create(
-            quorate.Boost(
-                schema, parties=3, trees=10, depth=3, validation_fraction=0.3, sealed=False
-            )
+            quorate.Boost(schema, parties=3, trees=10, depth=3, validation_fraction=0.3, exact=True)
         )
         model = q.run(lambda party: party.open(job).fit(own[party.index]))[0]
-        job = q.create(quorate.Audit(model, parties=3))
+        job = q.create(quorate.Audit(model, parties=3, exact=True))
         found = q.run(lambda party: party.open(job).audit(own[party.index]))[0]
         assert found["rows"] == pytest.approx(0.3 * 6000, rel=0.1)
         assert found["rates"][0]["training_rows"] == 6000 - found["rows"]
@@ -144,10 +142,14 @@ def test_an_audit_tells_what_attacks_find_and_a_fair_model_is_fairer(rows):
 
         parity = []
         for fair in (None, {"column": "sex", "by": "penalty", "strength": 0.5}):
-            spec = quorate.Train(schema, parties=3, fair=fair, rounds=5 if fair else None)
+            spec = quorate.Train(
+                schema, parties=3, fair=fair, rounds=5 if fair else None, exact=True
+            )
             job = q.create(spec)
             model = q.run(lambda party, job=job: party.open(job).fit(own[party.index]))[0]
-            asked = quorate.Evaluate(model, groups=["sex"], options={"alert_at": 0.25}, parties=3)
+            asked = quorate.Evaluate(
+                model, groups=["sex"], options={"alert_at": 0.25}, parties=3, exact=True
+            )
             told = evaluated(q, asked, new).groups
             parity.append(abs(told["sex", "male"]["parity"]))
         assert parity[1] < 0.9 * parity[0], parity
@@ -162,13 +164,13 @@ def test_two_models_with_other_columns_are_compared_on_the_same_rows(rows, tmp_p
     with quorate.local(parties=3) as q:
         models = []
         for table in (few, train):
-            schema = quorate.Schema.infer(table, "default")
-            job = q.create(quorate.Boost(schema, parties=3, trees=10, depth=3, sealed=False))
+            schema = quorate.Schema.infer(table, "default", exact=True)
+            job = q.create(quorate.Boost(schema, parties=3, trees=10, depth=3, exact=True))
             fit = q.run(
                 lambda bank, job=job, own=table: bank.open(job).fit(own.iloc[bank.index :: 3])
             )
             models.append(fit[0])
-        job = q.create(quorate.Compare(*models, parties=3))
+        job = q.create(quorate.Compare(*models, parties=3, exact=True))
         found = q.run(lambda bank: bank.open(job).compare(new.iloc[bank.index :: 3]))[0]
     assert found["better"] == "new" and found["decided_by"] == "average_precision"
     figures = {one["name"]: one for one in found["figures"]}

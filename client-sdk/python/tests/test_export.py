@@ -158,9 +158,10 @@ def test_every_export_keeps_and_names_the_monotone_constraints(sealed, tmp_path,
     wave = rows.up + np.sin(6 * rows.up) + rows.free * (1 + 2 * rows.down) - rows.down
     rows["y"] = (wave + rng.uniform(-1, 1, 1500) > 0).astype(int)
     rows.loc[::7, "up"] = np.nan
-    schema, monotone = quorate.Schema.infer(rows, "y"), {"down": -1, "up": 1}
+    schema, monotone = quorate.Schema.infer(rows, "y", exact=True), {"down": -1, "up": 1}
     with quorate.local(parties=3, authorities=2) as q:
-        settings = {"trees": 8, "depth": 3, "sealed": sealed, "monotone": monotone}
+        settings = {"trees": 8, "depth": 3, "monotone": monotone}
+        settings["sealed" if sealed else "exact"] = True
         job = q.create(quorate.Boost(schema, parties=3, **settings))
         model = q.run(lambda party: party.open(job).fit(rows.iloc[party.index :: 3]))[0]
 

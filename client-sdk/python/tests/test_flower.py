@@ -684,12 +684,7 @@ def test_every_argument_of_a_party_is_a_key_of_the_node_config(monkeypatch):
         "authorities": ["http://b", "http://c"],
         "min_k": 3,
         "min_colluders": 1,
-        "require_privacy": True,
-        "require_sealed": True,
-        "max_sealed_trainings": 4,
         "max_queries": 5,
-        "require_verified": True,
-        "max_epsilon": 2.5,
         "data_set": "2026",
         "allow_repeats": False,
         "seen_alone": True,
@@ -710,9 +705,42 @@ def test_every_argument_of_a_party_is_a_key_of_the_node_config(monkeypatch):
     for write in [str, lambda value: value]:
         config = {"quorate-" + key.replace("_", "-"): write(own) for key, own in settings.items()}
         config |= {"quorate-store": "bank", "quorate-authorities": "http://b, http://c"}
+        flower._check_keys(SimpleNamespace(node_config=config))
         assert flower._party(SimpleNamespace(node_config=config)) == ("bank", settings)
-    with pytest.raises(ValueError, match="quorate-require-privacy is 'ture'"):
-        flower._party(SimpleNamespace(node_config=config | {"quorate-require-privacy": "ture"}))
+    with pytest.raises(ValueError, match="quorate-seen-alone is 'ture'"):
+        flower._party(SimpleNamespace(node_config=config | {"quorate-seen-alone": "ture"}))
+
+
+def test_a_deleted_or_unknown_key_stops_the_node_with_the_remedy(q, tmp_path, caplog):
+    deleted = [
+        "max-epsilon",
+        "max-sealed-trainings",
+        "require-privacy",
+        "require-sealed",
+        "require-verified",
+    ]
+    remedies = dict.fromkeys(deleted, "quorate party decide") | {"min_k": "quorate-min-k"}
+    check = create_check(q)
+    job = create_weights(q, check)
+    for key, remedy in remedies.items():
+        caplog.clear()
+        grid = make_grid([node | {f"quorate-{key}": "1"} for node in banks(q, tmp_path, 3)])
+        assert not any(send(grid, job, check))
+        assert f"quorate-{key}" in caplog.text and remedy in caplog.text and grid.runs == []
+    assert [job["opened"] for job in q.aggregator.jobs()] == [0, 0]
+
+
+def test_a_decided_policy_binds_a_node(q, tmp_path, caplog):
+    nodes = banks(q, tmp_path, 3)
+    grid, check = make_grid(nodes), create_check(q)
+    job = create_weights(q, check)
+    services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
+    for vectors in (False, True):
+        for node in nodes:
+            with quorate.Party(node["quorate-store"], name=node["quorate-name"], **services) as own:
+                own.decide(private=4, vectors=vectors)
+        assert send(grid, job, check) == [vectors] * 3
+    assert "needs your consent to vectors" in caplog.text and len(grid.runs) == 3
 
 
 def test_banks_with_protected_stores_get_the_mean(q, tmp_path):

@@ -219,7 +219,7 @@ def run(*arguments):
 
 
 def schema(path):
-    return tomllib.loads(run("schema", "infer", str(path), "--target", "late"))
+    return tomllib.loads(run("schema", "infer", "--exact", str(path), "--target", "late"))
 
 
 def without_formats(inferred):
@@ -280,4 +280,6 @@ def test_a_table_is_the_same_in_every_frame(tmp_path, name):
     frames = [pd.DataFrame(rows, columns=names), pl.DataFrame(rows, schema=names, orient="row")]
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", UserWarning)
-        assert [quorate.Schema.infer(frame, "late").fields for frame in frames] == [expected] * 2
+        assert [quorate.Schema.infer(frame, "late", exact=True).fields for frame in frames] == [
+            expected
+        ] * 2

@@ -45,15 +45,15 @@ def test_categories_stay_categories_and_durations_become_seconds(rows, model):
         "band": "category",
         "wait.seconds": "numeric",
     }
-    assert list_kinds(quorate.Schema.infer(rows, "fraud").fields["columns"]) == kinds
+    assert list_kinds(quorate.Schema.infer(rows, "fraud", exact=True).fields["columns"]) == kinds
     assert list_kinds(model.document["workload"]["boost"]["schema"]["columns"]) == kinds
-    declared = quorate.Schema.infer(rows, "fraud", numeric=["trade"], ignore=["wait"])
+    declared = quorate.Schema.infer(rows, "fraud", numeric=["trade"], ignore=["wait"], exact=True)
     assert list_kinds(declared.fields["columns"]) == {
         "amount": "numeric",
         "trade": "numeric",
         "band": "category",
     }
-    assert "wait.seconds" not in quorate.Schema.infer(rows, "wait").columns
+    assert "wait.seconds" not in quorate.Schema.infer(rows, "wait", exact=True).columns
 
 
 def test_scores_depend_on_neither_the_library_nor_the_unit(rows, model, tmp_path):

@@ -31,7 +31,7 @@ def test_frames_of_all_libraries_are_one_table():
         {name: np.array(values, dtype=object) for name, values in COLUMNS.items()},
     ]
     with pytest.warns(UserWarning, match="20 of 80 rows have no number"):
-        found = [quorate.Schema.infer(frame, "fraud").fields for frame in frames]
+        found = [quorate.Schema.infer(frame, "fraud", exact=True).fields for frame in frames]
     assert found[0]["classes"] == ["no", "yes"] and len(found[0]["columns"]) == 4
     assert all(other == found[0] for other in found[1:])
 
@@ -45,7 +45,7 @@ def test_values_are_read_as_they_are_meant():
     }
     for frame in (pd.DataFrame(columns), columns):
         with pytest.warns(UserWarning):
-            schema = quorate.Schema.infer(frame, "fraud")
+            schema = quorate.Schema.infer(frame, "fraud", exact=True)
         assert schema.ranges()["fee"][1] == schema.ranges()["rate"][1] == 2.0
 
 
@@ -62,17 +62,17 @@ def test_a_stream_is_read_without_the_columns_that_no_table_has():
     rows = pa.table({"fee": [1.5, 2.5] * 40, "fraud": ["no", "yes"] * 40})
     wider = rows.append_column("spans", pa.array([[1, 2]] * 80))
     with pytest.warns(UserWarning, match="column spans holds"):
-        schema = quorate.Schema.infer(wider.to_reader(max_chunksize=7), "fraud")
-    assert schema.fields == quorate.Schema.infer(rows, "fraud").fields
+        schema = quorate.Schema.infer(wider.to_reader(max_chunksize=7), "fraud", exact=True)
+    assert schema.fields == quorate.Schema.infer(rows, "fraud", exact=True).fields
 
 
 def test_a_bank_takes_part_whatever_its_cells_hold():
     rows = pd.DataFrame(COLUMNS)[["count", "country", "fraud"]]
-    schema = quorate.Schema.infer(rows, "fraud")
+    schema = quorate.Schema.infer(rows, "fraud", exact=True)
     mixed, cents = rows.astype({"count": object}), rows.assign(count=rows["count"] * 100_000)
     mixed.loc[0, "count"] = "about 5"
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Stats(schema, parties=3))
+        job = q.create(quorate.Stats(schema, parties=3, exact=True))
 
         def bank(party):
             try:
@@ -90,9 +90,9 @@ def test_a_bank_takes_part_whatever_its_cells_hold():
 
 def test_schemas_of_banks_that_differ_say_what_settles_it():
     rows = pd.DataFrame(COLUMNS).drop(columns="amount")
-    one = quorate.Schema.infer(rows, "fraud")
+    one = quorate.Schema.infer(rows, "fraud", exact=True)
     other = rows.rename(columns={"count": "anzahl"})
-    two = quorate.Schema.infer(other, "fraud")
+    two = quorate.Schema.infer(other, "fraud", exact=True)
     assert quorate.Schema.join(one, one).target == "fraud"
     with pytest.raises(ValueError, match="rename"):
         quorate.Schema.join(a=one, b=one, c=two)
@@ -108,9 +108,9 @@ def test_statistics_are_those_of_the_pooled_frame():
             "fraud": rng.choice(["no", "yes"], 3000, p=[0.9, 0.1]),
         }
     )
-    schema = quorate.Schema.infer(rows, "fraud")
+    schema = quorate.Schema.infer(rows, "fraud", exact=True)
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Stats(schema, by=[["country", "fraud"]], parties=3))
+        job = q.create(quorate.Stats(schema, by=[["country", "fraud"]], parties=3, exact=True))
 
         def bank(party):
             own, mine = rows.iloc[party.index :: 3], party.open(job)

@@ -83,7 +83,7 @@ def test_the_help_of_every_job_names_its_arguments():
 
 
 def test_results_are_short_and_estimators_keep_conventions(table):
-    schema = quorate.Schema.infer(table, "fraud")
+    schema = quorate.Schema.infer(table, "fraud", exact=True)
     with quorate.local(parties=3) as q:
 
         def ask(spec, call):
@@ -98,9 +98,9 @@ def test_results_are_short_and_estimators_keep_conventions(table):
         def grown(job, own):
             return BoostedTrees(job).fit(own[COLUMNS], own["fraud"])
 
-        stats = ask(quorate.Stats(schema, by=[["fraud"]], parties=3), quorate.Job.stats)
-        trees = ask(quorate.Boost(schema, trees=2, depth=2, parties=3), grown)
-        found = ask(quorate.Evaluate(trees.model_, parties=3), quorate.Job.evaluate)
+        stats = ask(quorate.Stats(schema, by=[["fraud"]], parties=3, exact=True), quorate.Job.stats)
+        trees = ask(quorate.Boost(schema, trees=2, depth=2, parties=3, sealed=True), grown)
+        found = ask(quorate.Evaluate(trees.model_, parties=3, exact=True), quorate.Job.evaluate)
         model = ask(quorate.Average(dim=10, rounds=3, parties=3), scaled)
         with pytest.raises(TypeError, match="plain"):
             pickle.dumps(model)
@@ -116,21 +116,23 @@ def test_results_are_short_and_estimators_keep_conventions(table):
 
 
 def test_a_training_continues_and_explains_its_scores(table):
-    schema = quorate.Schema.infer(table, "fraud")
+    schema = quorate.Schema.infer(table, "fraud", exact=True)
     with quorate.local(parties=3) as q:
 
         def fit(spec):
             job = q.create(spec)
             return q.run(lambda party: party.open(job).fit(table.iloc[party.index :: 3]))[0]
 
-        first = fit(quorate.Boost(schema, trees=2, depth=2, parties=3, sealed=False))
-        second = fit(quorate.Continue(first, rounds=3, parties=3))
+        first = fit(quorate.Boost(schema, trees=2, depth=2, parties=3, exact=True))
+        second = fit(quorate.Continue(first, rounds=3, parties=3, exact=True))
     assert second.to_xgboost().num_boosted_rounds() == 5
     assert second.document["origin"]["model"]["job"] == first.document["job"]
     odds = sum(second.contributions(table).values())
     assert np.allclose(1 / (1 + np.exp(-odds)), second.scores(table)[:, 1], atol=1e-6)
     assert all(text.startswith("amount") for text in second.reasons(table, 1))
-    inferred = quorate.Schema.infer(table[["amount"]].assign(y=np.arange(len(table)) % 2), "y")
+    inferred = quorate.Schema.infer(
+        table[["amount"]].assign(y=np.arange(len(table)) % 2), "y", exact=True
+    )
     own = quorate.Schema({**inferred.fields, "rename": {"Betrag": "amount"}})
     renamed = table.rename(columns={"amount": "Betrag"})
     assert (second.scores(renamed, schema=own) == second.scores(table)).all()
@@ -174,7 +176,11 @@ def test_numbers_are_neither_skipped_nor_wrapped():
 def test_a_bank_without_a_case_keeps_the_type_of_its_labels(table):
     tables = [table[table["fraud"] == 0].iloc[:200], table.iloc[200:400], table.iloc[400:]]
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(quorate.Schema.infer(table, "fraud"), trees=1, parties=3))
+        job = q.create(
+            quorate.Boost(
+                quorate.Schema.infer(table, "fraud", exact=True), trees=1, parties=3, sealed=True
+            )
+        )
 
         def bank(party):
             own = tables[party.index]

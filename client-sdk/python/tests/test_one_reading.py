@@ -105,7 +105,7 @@ def test_every_format_gives_the_clean_model_and_its_scores(first, clean, tmp_pat
     booster = xgboost.Booster(model_file=bytearray((tmp_path / "xgboost").read_bytes()))
     for bank in BANKS:
         table, schema = tmp_path / f"{bank}.csv", tmp_path / f"{bank}.toml"
-        schema.write_text(binary.run("schema", "infer", str(table), "--target", "fraud"))
+        schema.write_text(binary.run("schema", "infer", "--exact", str(table), "--target", "fraud"))
         # Only the schema file says what these rows mean.
         true = payments(bank)
         is_open = [row[0] % 1 == 0 and row[1].day <= 12 for row in true]

@@ -123,7 +123,11 @@ def test_a_first_table_after_an_average_trains_a_pipeline_that_takes_arrays():
             q.parties[index].index = index
         created = q.create(quorate.Average(dim=1, parties=3))
         q.run(lambda party: party.open(created).average([1.0]))
-        created = q.create(quorate.Train(quorate.Schema.infer(table, "fraud"), parties=3, rounds=2))
+        created = q.create(
+            quorate.Train(
+                quorate.Schema.infer(table, "fraud", exact=True), parties=3, rounds=2, exact=True
+            )
+        )
         model = q.run(lambda party: party.open(created).fit(table.iloc[party.index :: 3]))[0]
     assert [one.message for one in said if "earlier table" in str(one.message)] == []
     pipeline, frame = model.to_sklearn(), table[["amount", "age"]]

@@ -63,6 +63,7 @@ def run_banks(q, folder, accounts):
         for bank, table in accounts.items():
             table.to_csv(folder / f"{bank}.csv", index=False)
             binary.run("join", "--store", str(folder / bank), stdin=q.invite(bank))
+            binary.run("party", "decide", "--store", str(folder / bank), "--payments", "--exact")
             line = f"party --name {bank} --store {bank} --data {bank}.csv --auto-join --keep-running --jobs 2"
             line += f" --aggregator {q.aggregator_url} --authority {q.authority_urls[0]}"
             with (folder / f"{bank}.log").open("w") as log:

@@ -37,12 +37,12 @@ def q():
 
 @pytest.fixture(scope="module")
 def schema():
-    return quorate.Schema.infer(sample(0), "fraud")
+    return quorate.Schema.infer(sample(0), "fraud", exact=True)
 
 
 @pytest.fixture(scope="module")
 def model(q, schema):
-    spec = quorate.Boost(schema, trees=3, depth=2, parties=3, validation_fraction=0.3)
+    spec = quorate.Boost(schema, trees=3, depth=2, parties=3, validation_fraction=0.3, sealed=True)
     return train(q, spec, sample(0))
 
 
@@ -57,7 +57,7 @@ def test_the_card_is_that_of_the_command(model, tmp_path):
 
 
 def test_the_dossier_is_that_of_the_command(q, model, tmp_path, monkeypatch):
-    job, rows = q.create(quorate.Evaluate(model, parties=3)), sample(1)
+    job, rows = q.create(quorate.Evaluate(model, parties=3, exact=True)), sample(1)
     evaluation = q.run(lambda party: party.open(job).evaluate(rows.iloc[party.index :: 3]))[0]
     assert evaluation.changes_since(model) == []
     jobs, page = (model.document["job"], job), tmp_path / "dossier.html"
@@ -99,7 +99,7 @@ def test_unlearning_writes_a_job_or_a_model_and_warns(q, schema, model, tmp_path
     assert "model_hash" not in found and "[boost]" in (tmp_path / "job.toml").read_text()
 
     rows, data, out = sample(0), tmp_path / "rows.csv", tmp_path / "unlearned.json"
-    network = train(q, quorate.Train(schema, model="mlp", rounds=2, parties=3), rows)
+    network = train(q, quorate.Train(schema, model="mlp", rounds=2, parties=3, exact=True), rows)
     rows.iloc[2::3].to_csv(data, index=False)
     with pytest.warns(UserWarning, match="the loss on these rows") as caught:
         found = q.aggregator.unlearn(network.document["job"], "party-2", out=out, data=data)

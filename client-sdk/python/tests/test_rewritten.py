@@ -109,9 +109,9 @@ ROWS_AS = {
 
 def trained(table):
     """The model that three banks train on the rows of a table."""
-    schema = quorate.Schema.infer(table, TARGET)
+    schema = quorate.Schema.infer(table, TARGET, exact=True)
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Train(schema, model="logistic", parties=3))
+        job = q.create(quorate.Train(schema, model="logistic", parties=3, exact=True))
         return q.run(lambda party: party.open(job).fit(table.iloc[party.index :: 3]))[0]
 
 
@@ -132,7 +132,7 @@ def judged(model, table, schema=None):
     if table.index[0]:
         table = table.iloc[2:]  # From there on every third row is the first bank's.
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Evaluate(model, by=MONTHS, parties=3))
+        job = q.create(quorate.Evaluate(model, by=MONTHS, parties=3, exact=True))
 
         def bank(party):
             own = PLAIN if party.index else table
@@ -162,7 +162,7 @@ def rewritten(name, tmp_path):
     if not written.lines:
         return frame, None
     frame.to_csv(tmp_path / "own.csv", index=False)
-    asked = [binary.path(), "schema", "infer", tmp_path / "own.csv", "--target", TARGET]
+    asked = [binary.path(), "schema", "infer", "--exact", tmp_path / "own.csv", "--target", TARGET]
     schema = subprocess.run(asked, capture_output=True, text=True, check=True).stdout
     (tmp_path / "own.toml").write_text(schema + written.lines)
     return frame, tmp_path / "own.toml"
@@ -215,7 +215,7 @@ def test_what_is_tolerated_is_still_a_warning(model):
 
 def test_a_job_without_its_sum_says_so(model):
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Evaluate(model, parties=3))
+        job = q.create(quorate.Evaluate(model, parties=3, exact=True))
 
         def bank(party):
             if party.index == 0:

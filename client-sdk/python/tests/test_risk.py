@@ -120,7 +120,8 @@ def test_a_key_is_the_same_whatever_its_type_and_a_stored_table_keeps_its_matchi
 def test_a_strict_party_charges_the_period_and_counts_only_what_its_owner_names(q, tmp_path):
     addresses = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
     rows = frauds(1, "2026-05-05")
-    with quorate.Party(tmp_path, name="strict", require_sealed=True, **addresses) as strict:
+    with quorate.Party(tmp_path, name="strict", **addresses) as strict:
+        strict.decide(private=10, vectors=True)
         count(q, "2026-05", [rows] * 3, parties=[strict, *q.parties[1:]])
         spec = quorate.RiskTable(key="card", period="2026-06", label_days=0, epsilon=1, parties=3)
         with pytest.raises(ValueError, match="not the risk table of terminal"):
@@ -131,9 +132,11 @@ def test_a_strict_party_charges_the_period_and_counts_only_what_its_owner_names(
             quorate.count_risk(job, rows, period="2026-06", **COLUMNS | {"key": "card"})
         # Private trees on the same month find its budget spent.
         labelled = {"amount": np.arange(200) * 37 % 101 / 4, "fraud": np.arange(200) % 2}
-        trees = quorate.Boost(quorate.Schema.infer(labelled, "fraud"), epsilon=8, parties=3)
-    (spent,) = binary.run("party", "budget", "--store", str(tmp_path)).splitlines()
-    assert spent.startswith("2026-05: 1 rounds")
+        trees = quorate.Boost(
+            quorate.Schema.infer(labelled, "fraud", exact=True), epsilon=8, parties=3
+        )
+    spent, limit = binary.run("party", "budget", "--store", str(tmp_path)).splitlines()
+    assert spent.startswith("2026-05: 1 rounds") and limit.endswith("is epsilon 10")
     with (
         quorate.Party(tmp_path, name="strict", data_set="2026-05", **addresses) as strict,
         pytest.raises(quorate.BudgetSpent),
@@ -146,5 +149,5 @@ def test_the_example_gains_by_the_risk_table_and_by_own_columns():
     spec = importlib.util.spec_from_file_location("payments_to_alerts", file)
     example = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(example)
-    plain, joint, adapted = example.run(seed=0, trees=20).values()
+    plain, joint, adapted = example.run(seed=0, sealed=True, trees=20).values()
     assert plain < joint < adapted

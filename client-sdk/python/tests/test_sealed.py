@@ -1,4 +1,4 @@
-"""The choice between sealed and exact trees."""
+"""The choice between private, sealed and exact trees."""
 
 import warnings
 from dataclasses import replace
@@ -12,7 +12,7 @@ import quorate_client as quorate
 SEALED_EDITION = 8
 RNG = np.random.default_rng(0)
 ROWS = pd.DataFrame({"a": RNG.normal(size=1500)}).assign(y=lambda rows: (rows["a"] > 0) * 1)
-SCHEMA = quorate.Schema.infer(ROWS, "y")
+SCHEMA = quorate.Schema.infer(ROWS, "y", exact=True)
 
 
 def train(q, spec):
@@ -32,43 +32,50 @@ def write_file(path, general):
     return path
 
 
-def test_trees_are_sealed_by_default_and_arguments_win(tmp_path):
-    spec = quorate.Boost(SCHEMA, trees=2, parties=3)
+def test_sealed_trees_have_their_defaults_and_arguments_win(tmp_path):
+    spec = quorate.Boost(SCHEMA, trees=2, parties=3, sealed=True)
     with quorate.local(parties=3) as q:
-        _, defaults, said = train(q, write_file(tmp_path / "new.toml", "format = 2"))
+        _, defaults, said = train(q, write_file(tmp_path / "new.toml", "format = 2\nsealed = true"))
         assert (defaults["edition"], said) == (SEALED_EDITION, [])
         keys = ["edition", "trees", "depth", "l2", "gamma", "min_rows", "column_share"]
         expected = {key: defaults[key] for key in keys}
         model, trees, said = train(q, spec)
         assert ({key: trees[key] for key in keys}, said) == (expected, [])
         # These are the defaults of exact trees.
-        _, trees, _ = train(q, replace(spec, depth=6, options={"l2": 10.0}, sealed=True))
+        _, trees, _ = train(q, replace(spec, depth=6, options={"l2": 10.0}))
         assert {key: trees[key] for key in keys} == expected | {"depth": 6, "l2": 10.0}
-        _, trees, said = train(q, quorate.Continue(model, rounds=1, parties=3))
+        with pytest.raises(quorate.Refused, match=r"rebuild frauds\. In Python: sealed=True"):
+            q.create(quorate.Continue(model, rounds=1, parties=3))
+        _, trees, said = train(q, quorate.Continue(model, rounds=1, parties=3, sealed=True))
         assert (trees["edition"], trees["trees"], said) == (SEALED_EDITION, 3, [])
 
-        _, trees, [note] = train(q, replace(spec, sealed=False))
+        _, trees, _ = train(q, replace(spec, sealed=False, exact=True))
         assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 1.0)
-        assert "rebuild the rows of a rare class" in note
-        _, trees, said = train(q, write_file(tmp_path / "plain.toml", ""))
+        _, trees, said = train(q, write_file(tmp_path / "plain.toml", "sealed = true"))
         assert ({key: trees[key] for key in keys}, said) == (expected, [])
 
         ranges = {"trees": [2, 3]}
-        job = q.create(quorate.Tune(spec, tries=4, parties=3, options={"ranges": ranges}))
+        job = q.create(
+            quorate.Tune(spec, tries=4, parties=3, exact=True, options={"ranges": ranges})
+        )
         tuned = q.run(lambda party: party.open(job).tune(ROWS.iloc[party.index :: 3]))[0]
         _, trees, _ = train(q, tuned.job)
         assert {key: trees[key] for key in keys} == expected | {"trees": tuned.best["trees"]}
 
 
-def test_one_authority_gives_exact_trees_unless_sealing_is_demanded():
+def test_one_authority_gives_exact_trees_only_by_name():
     spec = quorate.Boost(SCHEMA, trees=2, parties=3)
     with quorate.local(parties=3, authorities=1) as q:
-        _, trees, [note] = train(q, spec)
+        for kind, stronger in [("private", spec), ("sealed", replace(spec, sealed=True))]:
+            why = (
+                f"cannot train {kind} trees; .*two authorities.*single rows. In Python: exact=True"
+            )
+            with pytest.raises(quorate.Refused, match=why) as failure:
+                q.create(stronger)
+            assert failure.value.code == "BAD_MANIFEST"
+        assert q.aggregator.jobs() == []
+        _, trees, _ = train(q, replace(spec, exact=True))
         assert (trees["edition"], trees["depth"], trees["gamma"]) == (3, 6, 1.0)
-        assert "at least two authorities" in note
-        with pytest.raises(quorate.Error, match="cannot seal the trees") as failure:
-            q.create(replace(spec, sealed=True))
-        assert failure.value.code == "BAD_MANIFEST"
 
 
 def test_epsilon_gives_private_rules_that_continue_also_from_a_file(tmp_path):
@@ -78,18 +85,23 @@ def test_epsilon_gives_private_rules_that_continue_also_from_a_file(tmp_path):
         assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (9, 0.4, 1.0, [])
         model, trees, _ = train(q, quorate.Continue(model, epsilon=1, parties=3))
         assert (trees["trees"], model.document["noise"]["data_set"]) == (10, "year")
+        assert train(q, write_file(tmp_path / "plain.toml", ""))[1]["edition"] == 9
         privacy = 'privacy = { data_set = "file", epsilon = 1.0 }'
         assert train(q, write_file(tmp_path / "job.toml", privacy))[1]["edition"] == 9
-        _, trees, [note] = train(q, replace(spec, options={"splits": "best"}))
-        assert (trees["edition"], note.endswith("remove splits")) == (2, True)
+        drawn = replace(spec, options={"splits": "random"})
+        with pytest.raises(quorate.Refused, match="cannot train private trees; remove splits"):
+            q.create(drawn)
+        best = replace(spec, options={"splits": "best"}, shared_noise=True)
+        assert train(q, best)[1]["edition"] == 2
 
 
 def test_a_party_limits_its_sealed_trainings(tmp_path):
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(SCHEMA, trees=201, parties=3))
+        job = q.create(quorate.Boost(SCHEMA, trees=201, parties=3, sealed=True))
         urls = [one["url"] for one in q.aggregator._ask("GET", "/v1/aggregator")["authorities"]]
         services = {"aggregator": q.aggregator._url, "authorities": urls}
-        party = quorate.Party(tmp_path, name="strict", max_sealed_trainings=1, **services)
+        party = quorate.Party(tmp_path, name="strict", **services)
+        party.decide(sealed=True, schema=SCHEMA, trainings=1)
         with pytest.raises(quorate.Error, match="counts as 2") as failure:
             party.open(job).fit(ROWS)
         assert failure.value.code == "BUDGET_SPENT"

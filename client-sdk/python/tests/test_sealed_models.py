@@ -24,7 +24,11 @@ def make_rows():
 def test_reasons_use_own_covers_and_equal_those_of_xgboost(tmp_path):
     rows = make_rows()
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(quorate.Schema.infer(rows, "fraud"), parties=3, trees=12))
+        job = q.create(
+            quorate.Boost(
+                quorate.Schema.infer(rows, "fraud", exact=True), parties=3, trees=12, sealed=True
+            )
+        )
         models = q.run(lambda bank: bank.open(job).fit(rows.iloc[bank.index :: 3]))
     own, shared = models[0], quorate.Model(models[0].document)
     assert own == models[1] == shared and own.covers != models[1].covers
@@ -53,28 +57,31 @@ def test_reasons_use_own_covers_and_equal_those_of_xgboost(tmp_path):
     assert quorate.Model.read(tmp_path / "model.json").covers == own.covers
 
 
-@pytest.mark.parametrize("demand", ["require_sealed", "require_verified"])
-def test_a_bank_can_require_sealed_trees_or_verified_totals(tmp_path, demand):
+@pytest.mark.parametrize(
+    "weaker", [{"exact": True}, {"settings": {"scheme": "secagg-plus"}}], ids=["exact", "no tags"]
+)
+def test_consent_to_sealed_trees_covers_neither_exact_nor_unverified_totals(tmp_path, weaker):
     rows = make_rows()
-    schema = quorate.Schema.infer(rows, "fraud")
+    schema = quorate.Schema.infer(rows, "fraud", exact=True)
     with quorate.local(parties=3) as q:
-        scheme = "pad" if demand == "require_sealed" else "secagg-plus"
-        weaker = {"sealed": False, "settings": {"scheme": scheme}}
         job = q.create(quorate.Boost(schema, parties=3, trees=2, **weaker))
         services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
-        bank = quorate.Party(tmp_path / "bank", name="bank", **{demand: True}, **services)
-        with bank, pytest.raises(quorate.Refused) as refused:
-            bank.open(job).fit(rows)
-    assert refused.value.code == "MANIFEST_BELOW_MINIMA"
+        with quorate.Party(tmp_path / "bank", name="bank", **services) as bank:
+            bank.decide(sealed=True, schema=schema)
+            with pytest.raises(quorate.Refused) as refused:
+                bank.open(job).fit(rows)
+    assert refused.value.code == "NO_CONSENT"
 
 
-def test_a_bank_that_requires_sealing_keeps_to_its_schema_file(tmp_path):
+def test_approved_sealed_trees_must_keep_to_the_banks_schema_file(tmp_path):
     rows = make_rows()
     own = tmp_path / "own.toml"
     own.write_text('target = "other"\nclasses = ["0", "1"]\ncolumns = []\n')
+    schema = quorate.Schema.infer(rows, "fraud", exact=True)
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(quorate.Schema.infer(rows, "fraud"), parties=3, trees=2))
+        job = q.create(quorate.Boost(schema, parties=3, trees=2, sealed=True))
         services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
-        bank = quorate.Party(tmp_path / "bank", name="bank", require_sealed=True, **services)
-        with bank, pytest.raises(quorate.Refused, match="not the target and classes"):
-            bank.open(job).fit(rows, schema=own)
+        with quorate.Party(tmp_path / "bank", name="bank", **services) as bank:
+            bank.approve(job)
+            with pytest.raises(quorate.Refused, match="not the target and classes"):
+                bank.open(job).fit(rows, schema=own)

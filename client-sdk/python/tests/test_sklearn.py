@@ -45,7 +45,7 @@ def credit():
 def test_three_banks_learn_what_one_would():
     frame, target = credit()
     train, test = frame.iloc[:4500], frame.iloc[4500:]
-    schema = quorate.Schema.infer(train, target)
+    schema = quorate.Schema.infer(train, target, exact=True)
     numbers = list(schema.ranges())
     settings = {
         "loss": "log_loss",
@@ -142,9 +142,9 @@ def test_a_trained_model_scores_the_same_in_scikit_learn():
     rows["fraud"] = ((rows["amount"] > 25) ^ (rows["country"] == "it")).map(
         {True: "yes", False: "no"}
     )
-    schema = quorate.Schema.infer(rows, "fraud", categorical=["branch"])
+    schema = quorate.Schema.infer(rows, "fraud", categorical=["branch"], exact=True)
     with quorate.local(parties=2) as q:
-        job = q.create(quorate.Train(schema, parties=2, rounds=2))
+        job = q.create(quorate.Train(schema, parties=2, rounds=2, exact=True))
         model = q.run(lambda party: party.open(job).fit(rows.iloc[party.index :: 2]))[0]
     pipeline = model.to_sklearn()
     with pytest.raises(TypeError, match="country is not numeric"):
@@ -161,6 +161,24 @@ def test_a_trained_model_scores_the_same_in_scikit_learn():
         score += model.document["bias"][0]
         assert pipeline.decision_function(asked)[row] == pytest.approx(score, abs=1e-9)
     assert set(pipeline.predict(asked)) <= {"yes", "no"}
+
+
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("labels", [["2", "10"], ["low", "mid", "high"]], ids=str)
+def test_a_private_model_scores_the_same_in_scikit_learn(labels):
+    rng = np.random.default_rng(3)
+    rows = pd.DataFrame(
+        {"amount": rng.uniform(-3, 3, 1500), "country": rng.choice(["de", "fr"], 1500)}
+    )
+    rows["label"] = np.array(labels)[np.digitize(rows["amount"], [-1, 1][: len(labels) - 1])]
+    schema = quorate.Schema.infer(rows, "label")
+    with quorate.local(parties=3) as q:
+        job = q.create(quorate.Train(schema, rounds=3, parties=3))
+        model = q.run(lambda party: party.open(job).fit(rows.iloc[party.index :: 3]))[0]
+    pipeline = model.to_sklearn()
+    assert model.document["noise"] and pipeline.classes_.tolist() == sorted(labels)
+    expected = model.scores(rows)[:, np.argsort(model.classes)]
+    np.testing.assert_allclose(pipeline.predict_proba(rows), expected, atol=1e-9)
 
 
 @pytest.mark.parametrize(
@@ -184,10 +202,10 @@ def test_scorers_read_the_classes_of_every_estimator_correctly(labels):
     y = np.array(labels)[np.digitize(X["amount"], [0.5] if is_binary else [-1, 1])]
     table = X.assign(label=y)
     positive = str(labels[1]).lower().removesuffix(".0") if is_binary else None
-    schema = quorate.Schema.infer(table, "label", positive=positive)
+    schema = quorate.Schema.infer(table, "label", positive=positive, exact=True)
     with quorate.local(parties=3) as q:
-        boost = q.create(quorate.Boost(schema, trees=4, parties=3))
-        train = q.create(quorate.Train(schema, rounds=4, parties=3))
+        boost = q.create(quorate.Boost(schema, trees=4, parties=3, sealed=True))
+        train = q.create(quorate.Train(schema, rounds=4, parties=3, exact=True))
         average = q.create(quorate.Average(dim=20, rounds=3, parties=3))
 
         def bank(party):
@@ -218,7 +236,7 @@ def test_a_plain_estimator_rejects_reordered_columns():
 
 def test_the_scaler_warns_about_a_single_clipped_value():
     table = pd.DataFrame({"amount": np.arange(200) / 2, "fraud": [0, 1] * 100})
-    schema = quorate.Schema.infer(table, "fraud")
+    schema = quorate.Schema.infer(table, "fraud", exact=True)
     table.loc[0, "amount"] = 1e9
     with pytest.warns(UserWarning, match="column amount: 1 of 200 values"):
         StandardScaler(None, schema).fit(table[["amount"]])
@@ -227,9 +245,9 @@ def test_the_scaler_warns_about_a_single_clipped_value():
 def test_a_second_fit_on_a_used_job_fails_instead_of_returning_an_unrelated_model():
     X = pd.DataFrame(np.random.default_rng(0).normal(size=(300, 2)), columns=["a", "b"])
     y = (X["a"] > 0).astype(int)
-    schema = quorate.Schema.infer(X.assign(y=y), "y")
+    schema = quorate.Schema.infer(X.assign(y=y), "y", exact=True)
     with quorate.local(parties=3) as q:
-        boost = q.create(quorate.Boost(schema, trees=2, depth=2, parties=3))
+        boost = q.create(quorate.Boost(schema, trees=2, depth=2, parties=3, sealed=True))
         average = q.create(quorate.Average(dim=3, rounds=2, parties=3))
 
         def bank(party):

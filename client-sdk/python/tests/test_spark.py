@@ -22,7 +22,7 @@ ROWS = pd.DataFrame(
         ),
     }
 ).assign(fraud=lambda rows: ((rows["amount"] > 2) ^ (RNG.random(3600) < 0.1)) * 1)
-SCHEMA = quorate.Schema.infer(ROWS, "fraud")
+SCHEMA = quorate.Schema.infer(ROWS, "fraud", exact=True)
 BANKS = [ROWS.iloc[bank::3] for bank in range(3)]
 
 
@@ -88,12 +88,12 @@ def test_failing_tasks_and_a_changing_table_give_the_results_of_one_frame(
         return ask(shards, request)
 
     monkeypatch.setattr(_spark, "SHARD_CELLS", 4 * 1100)
-    trees = quorate.Boost(SCHEMA, trees=2, depth=2, parties=3, sealed=False, options={"seed": 1})
+    trees = quorate.Boost(SCHEMA, trees=2, depth=2, parties=3, exact=True, options={"seed": 1})
     with quorate.local(parties=3, authorities=1) as q:
         expected = run(q, trees, "fit", BANKS[0])
         for spec, method in [
-            (quorate.Stats(SCHEMA, parties=3), "stats"),
-            (quorate.Evaluate(expected, parties=3), "evaluate"),
+            (quorate.Stats(SCHEMA, parties=3, exact=True), "stats"),
+            (quorate.Evaluate(expected, parties=3, exact=True), "evaluate"),
         ]:
             found = [run(q, spec, method, table, work=work) for table in (BANKS[0], frame)]
             assert str(found[0]) == str(found[1])
@@ -103,7 +103,7 @@ def test_failing_tasks_and_a_changing_table_give_the_results_of_one_frame(
         assert len(asked) > 6 and set(asked) == {2} and frame.count() == 1201
         assert list(work.iterdir()) == []
 
-        other = q.parties[0].open(q.create(quorate.Train(SCHEMA, parties=3)))
+        other = q.parties[0].open(q.create(quorate.Train(SCHEMA, parties=3, exact=True)))
         with pytest.raises(quorate.Error, match="only boosted trees, statistics and evaluations"):
             other.fit(frame)
     with pytest.raises(TypeError, match="toArrow"):
@@ -116,7 +116,7 @@ def test_private_rules_learn_from_the_rows_on_spark(spark, tmp_path, monkeypatch
     posted = BANKS[0].assign(channel="post", fraud=1).head(600)
     rows = pd.concat([BANKS[0], posted]).drop(columns="booked")
     monkeypatch.setattr(_spark, "SHARD_CELLS", 3 * 1000)
-    schema = quorate.Schema.infer(rows, "fraud")
+    schema = quorate.Schema.infer(rows, "fraud", exact=True)
     rules = quorate.Boost(schema, trees=8, depth=2, parties=3, epsilon=9)
     with quorate.local(parties=3) as q:
         model = run(q, rules, "fit", spark.createDataFrame(rows), work=tmp_path / "work")

@@ -57,7 +57,7 @@ def test_each_party_keeps_its_trees_as_xgboost_reads_them():
     xgboost = pytest.importorskip("xgboost")
     rng = np.random.default_rng(1)
     spec = tomllib.loads((EXAMPLES / "vertical.toml").read_text())["vertical"]
-    for key in ("l2", "epochs", "batch", "learning_rate", "momentum"):
+    for key in ("l2", "epochs", "batch", "learning_rate", "momentum", "static_features"):
         del spec[key]
     spec["model"] = {"boost": {"trees": 12, "depth": 3, "learning_rate": 0.4}}
     columns = {
@@ -138,7 +138,7 @@ def test_a_network_scores_payments_with_its_banks():
         "queries": {"total": 1000, "per_window": 1000, "window_ms": 1000, "per_account": 1000},
     }
     with quorate.local([*names, "network"], authorities=1) as q:
-        job = q.create(quorate.Payments(spec, parties=4, quorum=3))
+        job = q.create(quorate.Payments(spec, parties=4, quorum=3, exact=True))
 
         def part(party):
             mine = party.open(job)

@@ -43,7 +43,9 @@ def test_two_calls_score_later_rows(tmp_path):
 
 def test_schemas_make_a_job_and_the_default_quorum_works():
     schemas = {
-        name: quorate.Schema.infer(table, "bad" if name == "lender" else None, identifiers=["id"])
+        name: quorate.Schema.infer(
+            table, "bad" if name == "lender" else None, identifiers=["id"], exact=True
+        )
         for name, table in zip(FIRMS, read_tables(), strict=True)
     }
     spec = quorate.Vertical(schemas, parties=3, model="boost", rounds=7, epsilon=2)
@@ -60,7 +62,9 @@ def test_the_stacked_model_and_the_partners_score_give_the_jobs_scores(model, ro
     xgboost = pytest.importorskip("xgboost")
     tables = {name: table[:900] for name, table in zip(FIRMS, read_tables(), strict=True)}
     schemas = {
-        name: quorate.Schema.infer(table, "bad" if name == "lender" else None, identifiers=["id"])
+        name: quorate.Schema.infer(
+            table, "bad" if name == "lender" else None, identifiers=["id"], exact=True
+        )
         for name, table in tables.items()
     }
     tables["lender"] = tables["lender"].assign(bad=lambda rows: rows["bad"].mask(rows.index < 50))

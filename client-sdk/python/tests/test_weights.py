@@ -13,9 +13,9 @@ ROWS = pd.DataFrame({"x": X, "step": np.arange(1500), "w": np.where(FRAUD, 1, 20
 
 @pytest.mark.filterwarnings("ignore")
 def test_settings_reach_the_model_and_alerts_follow_the_expected_loss():
-    schema = quorate.Schema.infer(ROWS, "y", ignore=["step"], weight="w")
+    schema = quorate.Schema.infer(ROWS, "y", ignore=["step"], weight="w", exact=True)
     assert schema.columns == ["x"]
-    settings = {"patience": 2, "validation_date": "step", "monotone": {"x": 1}}
+    settings = {"sealed": True, "patience": 2, "validation_date": "step", "monotone": {"x": 1}}
     with quorate.local(parties=3) as q:
         job = q.create(quorate.Boost(schema, trees=3, depth=2, parties=3, **settings))
         model = q.run(lambda party: party.open(job).fit(ROWS.iloc[party.index :: 3]))[0]
@@ -29,7 +29,7 @@ def test_settings_reach_the_model_and_alerts_follow_the_expected_loss():
 
 
 def test_a_numeric_target_needs_no_range():
-    schema = quorate.Schema.infer(ROWS.assign(price=X * 1.37)[["x", "price"]], "price")
-    table = quorate.Boost(schema, parties=3).to_dict()["boost"]
+    schema = quorate.Schema.infer(ROWS.assign(price=X * 1.37)[["x", "price"]], "price", exact=True)
+    table = quorate.Boost(schema, parties=3, sealed=True).to_dict()["boost"]
     assert (table["schema"]["classes"], "gamma" in table) == ([], False)
     assert table["real"]["offset"] + 2 ** table["real"]["scale_log2"] >= 1370

@@ -1,6 +1,7 @@
 """Train one model with other organisations, without sending them your rows.
 
-The result itself can reveal rows, unless the job has an epsilon. SECURITY.md has the limits.
+A job over tables is private, with epsilon 4, unless its creator names a weaker protection and each owner consents.
+A job over vectors shows their total. SECURITY.md says what each protection reveals.
 
 ```python
 import numpy as np

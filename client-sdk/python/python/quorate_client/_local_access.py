@@ -27,10 +27,10 @@ class LocalAccess:
     def admit(self, store: Path, name: str, *store_flags: str, is_temporary: bool) -> None:
         """Lets a party's store join all services, once. A temporary store then allows any job."""
         if store not in self.admitted:
+            place = ["--store", str(store), *store_flags]
+            binary.run("join", *place, stdin=self.invite(name))
             if is_temporary:
-                place = ["--store", str(store), *store_flags]
                 binary.run("party", "decide", "--insecure-any-job", *place)
-            binary.run("join", "--store", str(store), *store_flags, stdin=self.invite(name))
             self.admitted.add(store)
 
 

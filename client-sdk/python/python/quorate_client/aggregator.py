@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import time
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
@@ -62,7 +63,10 @@ class Aggregator:
             raise
 
     def create(self, spec: JobSpec | Mapping[str, Any] | str | PathLike[str]) -> str:
-        """Creates a job from a specification, a dictionary, or the path of a job file, and returns its id."""
+        """Creates a job from a specification, a dictionary, or the path of a job file, and returns its id.
+
+        If a setting rules the job's protection out, it raises `Refused`, and names the protection that would work.
+        """
         path = "/v1/jobs"
         if isinstance(spec, Continue):
             earlier = spec.model.document
@@ -76,7 +80,12 @@ class Aggregator:
             if note:
                 warnings.warn(note, stacklevel=2)
         request = json.dumps(dict(spec), default=dict)
-        _core.foresee_job(request, self._count_authorities)
+        try:
+            _core.foresee_job(request, self._count_authorities)
+        except _core.Refused as refused:
+            if advised := re.search(r"--(exact|sealed|shared-noise), with which", str(refused)):
+                refused.args = (f"{refused}. In Python: {advised[1].replace('-', '_')}=True",)
+            raise
         return str(self._ask("POST", path, request)["job"])
 
     def _count_authorities(self) -> int:
@@ -173,8 +182,9 @@ class Aggregator:
             out: Output file, which must not exist.
             data: File with the rows that the party trained on. It requires a model of federated averaging.
             noise: Standard deviation of the noise that is added to each weight. It requires `data`.
-            retrain: Kind of job that trains from scratch. `"exact"` needs the party's consent or new rows. `"noisy"`
-                needs neither, but requires a logistic regression. By default, the party's consent decides.
+            retrain: Kind of job that trains from scratch. `"exact"` can reveal the party's rows by its difference
+                from the first model, so it needs the party's consent or new rows. `"noisy"` needs neither, but requires
+                a logistic regression. By default, the party's consent decides.
         """
         files = {"out": _expand(out), "data": _expand(data)}
         return self._run(

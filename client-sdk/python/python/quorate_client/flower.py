@@ -14,7 +14,10 @@ the default is `num-examples`, and it must equal the strategy's `weighted_by_key
 other's mean, so both must set `quorate-seen-alone = "true"`. `quorate-banks` lists the names of all banks, separated by
 commas, so that the server cannot leave one out. The bank accepts only the `clip` of its first run, or `quorate-clip`.
 Every other argument of `Party` is a key too, such as `quorate-store-key`, `quorate-rollback-guard` or `quorate-min-k`.
-The server chooses the jobs, but none of these settings.
+The server chooses the jobs, but none of these settings. Any other key that begins with `quorate-` stops the node.
+
+The means have no noise, and the server and all banks see them. A store's default policy allows that. One from
+`quorate party decide` must name `--vectors`.
 
 Flower's simulation needs no `node_config`: each simulated node gets a temporary store. The simulation must run on one
 machine, with one worker per node, and its services must be those of the server's `local()`, or open.
@@ -106,6 +109,16 @@ _MEAN_ONLY = (
 )
 #: Methods through which a strategy can read replies.
 _REPLY_METHODS = ("aggregate_train", "aggregate_evaluate", "_check_and_log_replies", "start")
+#: Keys of a `node_config` that are no arguments of `Party`.
+_OWN_KEYS = ("quorate-banks", "quorate-clip", "quorate-weighted-by")
+#: Keys whose rules are now in the store's policy.
+_DELETED_KEYS = (
+    "quorate-max-epsilon",
+    "quorate-max-sealed-trainings",
+    "quorate-require-privacy",
+    "quorate-require-sealed",
+    "quorate-require-verified",
+)
 #: Maximum number of rows in one bank's reply.
 MAX_ROWS = 1 << 26
 
@@ -134,6 +147,7 @@ def secure(message: Message, context: Context, call_next: Callable[..., Message]
     del message.content[RECORD]
     is_simulated = _is_simulated(context)
     try:
+        _check_keys(context)
         party = _simulated_party(context, told) if is_simulated else _party(context)
         # A simulation may hand this node's next message to another process, which must be able to open the store.
         with party if is_simulated else nullcontext():
@@ -369,6 +383,31 @@ def _simulated_party(context: Context, told: ConfigRecord) -> Party:
     )
 
 
+def _list_party_keys() -> dict[str, inspect.Parameter]:
+    """Returns the arguments of `Party` by their keys in a `node_config`."""
+    return {
+        "quorate-" + name.replace("_", "-"): parameter
+        for name, parameter in inspect.signature(Party).parameters.items()
+        if name != "on_event"
+    }
+
+
+def _check_keys(context: Context) -> None:
+    """Rejects a key that would have no effect, because its owner may rely on it."""
+    known = {*_OWN_KEYS, *_list_party_keys()}
+    for key in context.node_config:
+        if key in _DELETED_KEYS:
+            raise ValueError(
+                f"the node_config has {key}, which the store's policy has replaced. Run `quorate party decide --store "
+                "DIR --private EPSILON`, and remove the key. To take part in Flower, add --vectors, with which the "
+                "server and the other banks see each mean without noise"
+            )
+        if key.startswith(("quorate-", "quorate_")) and key not in known:
+            raise ValueError(
+                f"the node_config has the unknown key {key}; remove it, or write one of {', '.join(sorted(known))}"
+            )
+
+
 def _party(context: Context) -> Party:
     config = context.node_config
     store = config.get("quorate-store")
@@ -377,10 +416,9 @@ def _party(context: Context) -> Party:
             "the node_config of this SuperNode has no quorate-store, the folder of its party's store"
         )
     settings: dict[str, Any] = {"seen_alone": False}
-    for name, parameter in inspect.signature(Party).parameters.items():
-        key = "quorate-" + name.replace("_", "-")
-        if key in config and name not in ("store", "on_event"):
-            settings[name] = _read_setting(context, key, str(parameter.annotation))
+    for key, parameter in _list_party_keys().items():
+        if key in config and parameter.name != "store":
+            settings[parameter.name] = _read_setting(context, key, str(parameter.annotation))
     return Party(str(store), **settings)
 
 

@@ -49,8 +49,9 @@ class JobSpec:
         quorum: Number of parties that must submit. The default is all parties, all banks of a payments job, or 2
             in a vertical job.
         privacy: Differential privacy, as in the table `[privacy]` of a job file. By default, a job over tables is
-            private with epsilon 4.
-        exact: Whether the job has no noise, so that its results can show single rows. Each owner must consent.
+            private with epsilon 4, and a job over vectors has no noise.
+        exact: Whether a job over tables has no noise, so that its results can show single rows. Each owner must
+            consent.
         shared_noise: Whether each party adds only a share of the noise, so that epsilon holds only if few members
             collude. Each owner must consent.
         settings: Other general keys of a job file, such as `colluders`. They override the arguments.
@@ -118,7 +119,7 @@ class JobSpec:
 
 @dataclass(frozen=True, kw_only=True)
 class Sum(JobSpec):
-    """Sums of integer vectors.
+    """Sums of integer vectors. All members see the total, which has noise only with `privacy`.
 
     Args:
         dim: Number of values in a vector.
@@ -140,6 +141,8 @@ class Sum(JobSpec):
 @dataclass(frozen=True, kw_only=True)
 class Average(JobSpec):
     """Weighted means of all parties' real vectors, such as the weights of a model.
+
+    All members see each mean, which has noise only with `privacy`.
 
     Args:
         dim: Maximum number of values in a vector, such as the number of model parameters. Vectors can be shorter.
@@ -208,7 +211,8 @@ class Train(JobSpec):
         schema: Columns that every party must have.
         model: `logistic`, `svm` or `mlp`.
         rounds: Number of training rounds. The default depends on the model.
-        validation_fraction: Fraction of its rows that every party excludes from training to measure the model.
+        validation_fraction: Fraction of its rows that every party excludes from training to measure the model. Only
+            an exact job has it. To measure a private model, use `Evaluate`.
         fair: Groups of people that the model treats alike, such as `{"column": "sex", "by": "weights"}`.
         epsilon: Privacy budget that the job spends. The default is 4.
         data_set: Name under which the authorities track that budget.
@@ -251,9 +255,10 @@ class Train(JobSpec):
 
 @dataclass(frozen=True)
 class Boost(JobSpec):
-    """Boosted trees, trained on the rows of all parties.
+    """Boosted trees, trained on the rows of all parties. They are private, unless you name a weaker protection.
 
-    The settings that you omit get the defaults of the kind of trees: private, sealed or exact.
+    Omitted settings get the defaults of that protection. If it lacks a setting, the job's creation fails and names the
+    protection that has it.
 
     Args:
         schema: Columns that every party must have.
@@ -328,6 +333,8 @@ class Boost(JobSpec):
 class Continue(JobSpec):
     """A training that continues from a finished model. It adds trees or starts from the model's weights.
 
+    The job keeps the model's protection, so name it unless the model has private trees.
+
     Args:
         model: The finished model.
         rounds: Number of additional trees or rounds. The default is a fifth of the trees, three private
@@ -357,7 +364,7 @@ class Continue(JobSpec):
 class Tune(JobSpec):
     """A search for the best settings of a training. Every party tries the same settings on its own rows.
 
-    It needs `exact=True`.
+    It needs `exact=True`, because the losses have no noise and can show single rows.
 
     Args:
         training: The training to tune, such as `Boost(...)`.
@@ -439,6 +446,8 @@ class Evaluate(JobSpec):
 class Compare(JobSpec):
     """A comparison of two finished models on the same new rows of all parties.
 
+    It needs `exact=True`, because its counts have no noise and can show single rows.
+
     Args:
         old: The model in use.
         new: The model that may replace the old model.
@@ -457,6 +466,8 @@ class Compare(JobSpec):
 @dataclass(frozen=True)
 class Audit(JobSpec):
     """A test of whether a model reveals its training rows. Every party attacks it with the table that it trained on.
+
+    It needs `exact=True`, because its counts have no noise and can show single rows.
 
     Args:
         of: The model.
@@ -478,6 +489,8 @@ class Audit(JobSpec):
 @dataclass(frozen=True)
 class Vertical(JobSpec):
     """A linear model or boosted trees over columns that different parties hold.
+
+    The label holder sees scores, which can be nearly a column. Each owner must consent.
 
     Args:
         vertical: The `Schema` of each party by its name, or the table `[vertical]` of a job file.
@@ -511,10 +524,12 @@ class Vertical(JobSpec):
 class Payments(JobSpec):
     """A fraud forest of a payment network and its banks.
 
+    The network can learn the flag of an account that it asks about. Each owner must consent.
+
     Args:
         payments: The table `[payments]` of a job file.
-        alert_at: Probability from which a payment is an alert, by default 0.2. A query returns only that bit, unless the
-            job is `exact`.
+        alert_at: Probability from which a payment is an alert, by default 0.2. A query returns only that bit, unless
+            the job is `exact`: its scores show the accounts' severities.
     """
 
     payments: Table

@@ -41,7 +41,10 @@ def local(
 
     `parties` is the number of parties, or their names if a job names its parties. The services listen on free
     loopback ports, and stop when this process ends, even if it crashes. They admit only this process, and those to
-    which it gives `token` or the result of `invite`. Jobs with the scheme elgamal require `authorities=1`.
+    which it gives `token` or the result of `invite`. Private and sealed trees need two authorities.
+
+    The parties consent to every job and have no budget, so share the results only with people who may see all tables.
+    A `Party` whose store lies elsewhere has the default policy.
     """
     if isinstance(parties, int):
         parties = [f"party-{index}" for index in range(parties)]

@@ -138,9 +138,9 @@ class Party:
     `cosigned="required"`, the party leaves a job unless a quorum of the parties cosigns the services' logs.
 
     The store's policy binds this party. By default it allows private jobs up to a total epsilon of 4, and vectors.
-    `decide` changes it, and `approve` consents to one job. `min_k` is the minimum number of honest contributors to a
-    sum, in addition to `min_colluders` colluding ones. `max_queries` is the most payments that a model trained with
-    this bank may score, by default 1,048,576.
+    Any other job raises `Refused` with the code `NO_CONSENT`. `decide` changes the policy, and `approve` consents to
+    one job. `min_k` is the minimum number of honest contributors to a sum, in addition to `min_colluders` colluding
+    ones. `max_queries` is the most payments that a model trained with this bank may score, by default 1,048,576.
 
     `data_set` names the party's rows, such as a month. Jobs over vectors or payments pay from its budget. With
     `allow_repeats`, the party may send the same values to several jobs, although comparing the results can reveal
@@ -245,8 +245,22 @@ class Party:
     ) -> str:
         """Changes the store's policy as the flags of `quorate party decide` do, and returns it in words.
 
-        `private` is the budget. Each of the next six consents to a weaker protection, and any of the seven replaces
-        the earlier consents.
+        A call with `private` or a consent replaces the earlier consents. After any change, vectors need a consent too.
+
+        Args:
+            private: Most epsilon that all jobs together spend on a row.
+            shared_noise: Consent to jobs whose epsilon holds only if few members collude.
+            sealed: Consent to sealed trees, from which a member who invents rows can rebuild frauds. It needs `schema`.
+            exact: Consent to results without noise, which can show single rows. Jobs over tables need `schema`.
+            vectors: Consent to sums and averages, whose total the others see.
+            vertical: Consent to vertical jobs. The label holder sees scores, which can be nearly a column.
+            payments: Consent to payments jobs. The network can learn the flag of an account that it asks about.
+            schema: This party's schema, or its file. Every job over the table must keep to it.
+            trainings: Most sealed trainings of a row, by default 10.
+            date: Column that dates a row. Each month then has its own budget, and `data_set` names the last month.
+            dates: Order of day and month in that column, as in the flag `--dates`.
+            window: Number of months that a job counts and charges.
+            withdraw: Whether the store returns to the default policy. What it has spent stays spent.
         """
         named = {
             "shared-noise": shared_noise,
@@ -599,7 +613,8 @@ class Job:
         A repeated call returns the stored result. `schema` is this party's own `Schema` or its file. It maps the
         data to the job's columns. `lose` is the maximum fraction of a column that may be outside the job's range or
         categories. If a column exceeds it, the party contributes no rows, which the others cannot see. In a job with
-        noise, it only warns you. Every method that takes a frame raises `Refused` if none of its rows counts.
+        noise, it only warns you. Every method that takes a frame raises `Refused` if none of its rows counts, or if an
+        identifier repeats in it and neither the call nor the store's policy has a schema.
 
         Here and in `fit` and `evaluate`, the frame may be one of Spark. `work` is then a path or URI that the driver
         and all executors can write.
@@ -742,8 +757,8 @@ class Job:
         `schema` maps the tables' names and values.
 
         A query returns whether the payment's score reaches `alert_at`, by default 0.2. Each owner allows that with
-        `quorate party decide --payments`. With `exact`, it returns the score, which shows the severities of both accounts,
-        so the owners must also allow `--exact`.
+        `quorate party decide --payments`. With `exact`, it returns the score, which shows the severities of both
+        accounts, so the owners must also allow `--exact`.
         """
         self._check("payments")
         with _schema_file(schema) as file:

@@ -384,9 +384,10 @@ class Model:
         trained on. In a model from a file, `1` and `true` are a number and a boolean, unless you pass
         `text_labels=True`.
         """
-        from .sklearn import from_model
+        from .sklearn import _find_training, from_model
 
-        rows, target = _training_rows.get(id(self), (None,))[0], self.document.get("target")
+        rows = _training_rows.get(id(self), (None,))[0]
+        target = _find_training(self.document).get("schema", {}).get("target")
         own = rows.spell_classes(target, self.classes) if rows and target else None
         return from_model(self.document, text_labels=text_labels, spellings=own)
 
@@ -621,7 +622,8 @@ class Tuned:
     #: The settings that were tried, each with its mean log loss over all rows, and a bound on that of the bank that it
     #: suits least. The bound is `math.inf` if it is unknown, because that bank's loss exceeds the measured range.
     tried: list[tuple[dict[str, float], float, float]]
-    #: The job with the best settings, ready to be created.
+    #: The job with the best settings, ready to be created. It is sealed for trees and otherwise exact, because the
+    #: settings do not suit noise. Its result can reveal rows, so each owner must consent.
     job: dict[str, Any]
 
     @classmethod
@@ -651,8 +653,8 @@ class Scores:
 class PaymentScores(Scores):
     """The result for every payment that does not train.
 
-    `values` is 1 for an alert and 0 for none. An exact job, and a model on one machine, give scores instead. It is NaN if
-    a payment has only a note.
+    `values` is 1 for an alert and 0 for none. An exact job, and a model on one machine, give scores instead. It is NaN
+    if a payment has only a note.
     """
 
     #: The scores of the network's own model.

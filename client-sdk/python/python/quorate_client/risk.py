@@ -1,7 +1,8 @@
 """Shared risk tables: how many frauds all parties saw for a key, such as a terminal, in one period.
 
 Each party counts its frauds into hashed cells, and a `[sum]` job adds the cells up with noise. Every member can look up
-any key, so keys that name persons need a legal basis.
+any key, so keys that name persons need a legal basis. The parties share the noise, so its epsilon holds only if few
+of them collude. To a store's policy, the job is one of vectors.
 """
 
 from __future__ import annotations
@@ -73,14 +74,16 @@ class RiskTable(JobSpec):
     key: str
     period: str
     label_days: int
-    epsilon: float
+    epsilon: float = 4.0
     cells: int = 1 << 16
 
     def table(self) -> dict[str, Any]:
         """Returns the table `[sum]`, and the title by which parties recognise it."""
         _find_bounds(self.period)
-        if self.title or self.privacy is not None:
-            raise ValueError("a risk table sets its own title and privacy; remove these arguments")
+        if self.title or self.privacy is not None or self.exact:
+            raise ValueError(
+                "a risk table sets its own title and noise; remove title, privacy and exact"
+            )
         if not isinstance(self.label_days, int | np.integer) or self.label_days < 0:
             raise ValueError("label_days must be a whole number of at least 0")
         return {
@@ -203,9 +206,8 @@ def count_risk(
     """Takes part in a `RiskTable` job with the frauds of one period, and returns the counts of all parties.
 
     One row changes one cell by what the job's noise hides, whoever created the job. The call charges the budget of the
-    data set that is named like the period, so use periods that do not overlap. That budget is at most
-    the party's usual one, and counting a period again spends it again. Private trees charge it too if the party's
-    `data_set` has that name.
+    data set that is named like the period, so use periods that do not overlap. Counting a period again spends it
+    again. The charge also counts against the budget that the store's policy has for later jobs over these rows.
 
     Args:
         job: The job, from `Party.open`.

@@ -106,7 +106,12 @@ class Schema:
             "keep": list(keep),
             "exact": exact,
         }
-        answer = json.loads(_core.infer(to_frame(data), json.dumps(request)))
+        try:
+            answer = json.loads(_core.infer(to_frame(data), json.dumps(request)))
+        except _core.Error as error:
+            if " --" in str(error):
+                error.args = (f"{error}. In Python, these flags are arguments of Schema.infer",)
+            raise
         for note in answer["notes"]:
             warnings.warn(note, stacklevel=2)
         return cls(tomllib.loads(answer["text"]))

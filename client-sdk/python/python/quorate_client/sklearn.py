@@ -6,7 +6,7 @@ model.fit(X, y)
 joblib.dump(plain(model), "fraud.joblib")        # scikit-learn alone
 ```
 
-Both steps use the same `Average` job. With `job=None`, they train on local rows only.
+Both steps use the same `Average` job, whose means all members see. With `job=None`, they train on local rows only.
 """
 
 from __future__ import annotations
@@ -340,14 +340,21 @@ class StandardScaler(OneToOneFeatureMixin, TransformerMixin, BaseEstimator):
 
 
 class BoostedTrees(ClassifierMixin, BaseEstimator):
-    """Boosted trees over the rows of all banks. `job` is a `Boost` job, and rows are frames with its columns."""
+    """Boosted trees over the rows of all banks. `job` is a `Boost` job, and rows are frames with its columns.
 
-    def __init__(self, job: Job | None = None) -> None:
+    `schema` is this bank's own, as in `Job.fit`. A frame in which an identifier repeats needs it.
+    """
+
+    #: An estimator that an earlier version saved has none.
+    schema: Schema | None = None
+
+    def __init__(self, job: Job | None = None, schema: Schema | None = None) -> None:
         self.job = job
+        self.schema = schema
 
     def __sklearn_clone__(self) -> Self:
         """Returns an unfitted copy that shares the job."""
-        return type(self)(self.job)
+        return type(self)(self.job, self.schema)
 
     def __getstate__(self) -> dict[str, Any]:
         """Returns the state without the job, which cannot be pickled."""
@@ -367,9 +374,11 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         if _trained_rows.get(self.job, rows) != rows:
             raise ValueError(
                 "this job has already trained its model on other rows; create a new Boost job for each fit. Instead "
-                "of cross-validation, use validation_fraction or a Tune job"
+                "of cross-validation, use validation_fraction or an Evaluate job"
             )
-        self.model_ = self.job.fit(_core.Frame.of_columns(list(columns.items())))
+        self.model_ = self.job.fit(
+            _core.Frame.of_columns(list(columns.items())), schema=self.schema
+        )
         _trained_rows[self.job] = rows
         self.feature_names_in_ = np.array([str(name) for name in X.columns], dtype=object)
         self.n_features_in_ = len(self.feature_names_in_)
@@ -389,7 +398,7 @@ class BoostedTrees(ClassifierMixin, BaseEstimator):
         """Scores a frame, or an array with the columns of the training in their order."""
         if _is_array(X) and hasattr(self, "feature_names_in_"):
             X = _name_columns(X, self.feature_names_in_)
-        scores = self.model_.scores(X)
+        scores = self.model_.scores(X, schema=self.schema)
         # An estimator that an earlier version saved has its classes in the schema's order.
         order = getattr(self, "_class_order", ())
         return scores[:, order] if len(order) else scores
@@ -549,9 +558,11 @@ def from_model(
     if text_labels is None:
         # A dictionary of columns passes its booleans as these words.
         text_labels = spellings is not None and set(spellings) != {"false", "true"}
-    names = document["classes"]
+    names = _find_training(document)["schema"]["classes"]
     classes = np.array(spellings or names) if text_labels else _parse_labels(names)
-    weights, bias = np.array(document["weights"]), np.array(document["bias"])
+    # Each output has its weights, and then its bias. A model with noise has them only under this key.
+    outputs = np.array(document["params"]).reshape(1 if len(names) == 2 else len(names), -1)
+    weights, bias = outputs[:, :-1], outputs[:, -1]
     # The document puts the positive class last, but scikit-learn's metrics assume sorted classes.
     order = np.argsort(classes)
     if len(weights) > 1:

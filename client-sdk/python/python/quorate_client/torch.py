@@ -30,7 +30,8 @@ def sum_gradients(
     """Sets `grad` of each trainable parameter to the noisy sum of the clipped gradients of all parties' rows.
 
     Call it instead of `backward`. Each call is one round. The sum is not divided, because the number of rows is
-    secret; divide the learning rate by a number that all parties agree on.
+    secret; divide the learning rate by a number that all parties agree on. The parties share the noise, so its epsilon
+    holds only if few of them collude.
 
     Args:
         job: A `Sum` job with Gaussian noise for records, whose `dim` is the number of trainable values.

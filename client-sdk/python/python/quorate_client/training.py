@@ -147,7 +147,7 @@ def train_payments(
         payments: The network's frame or file.
         accounts: Each bank's frame or file, by the bank's name in the payments.
         schema: File whose keys `rename`, `values`, `units` and `zones` map the tables' columns.
-        flags: Other flags of `quorate train`, such as `epsilon=2`, `exact=True` or `model="forest"`.
+        flags: Other flags of `quorate train`, such as `epsilon=2` or `model="forest"`.
     """
     with tempfile.TemporaryDirectory(prefix="quorate-") as name, ExitStack() as stack:
         folder, inherited = Path(name), list[int]()
@@ -194,8 +194,8 @@ def train(
 ) -> Model | JoinedModel:
     """Trains one model on the tables of several banks, and prints each bank's own result beside the joint one.
 
-    All roles run on this machine, so the call protects nothing. Frames stay in memory, and the roles end with this
-    process.
+    The model is private with epsilon 4, as in a deployment, unless a flag names another protection. All roles run on
+    this machine, so the call itself protects nothing. Frames stay in memory, and the roles end with this process.
 
     Args:
         tables: A list with one frame or file for each bank. A single table is split among three simulated banks.
@@ -203,7 +203,7 @@ def train(
         schema: The schema, or a list with one for each table. By default it is inferred.
         out: File for the model. The report page goes beside it, with the ending `.html`.
         identifier: Column that identifies a row, if the tables hold different columns of the same people.
-        flags: Other flags of `quorate train`, such as `trees=50`, `ignore=["fold"]` or `exact=True`.
+        flags: Other flags of `quorate train`, such as `trees=50`, `ignore=["fold"]` or `epsilon=2`.
     """
     if target is None and schema is None:
         raise TypeError("train needs the column to predict (target), or a schema")

@@ -100,9 +100,9 @@ def draw_table(folder: Path, seed: int) -> Any:
 
 def measure(q: quorate.Local, folder: Path, seed: int) -> Figures:
     table = draw_table(folder, seed)
-    schema = quorate.Schema.infer(table, "intent")
+    schema = quorate.Schema.infer(table, "intent", exact=True)
     spec = quorate.Train(
-        schema, model="mlp", rounds=ROUNDS[-1], validation_fraction=0, parties=BANKS
+        schema, model="mlp", rounds=ROUNDS[-1], validation_fraction=0, parties=BANKS, exact=True
     )
     spec = replace(spec, settings={"train": spec.table()["train"] | {"local": LOCAL}})
 

@@ -21,8 +21,8 @@ def evaluate(q: quorate.Local, scores: Any) -> tuple[float, float]:
     # `Evaluate` takes probabilities, and bins their log-odds.
     table = pd.DataFrame({"score": torch.sigmoid(2 * scores.double()).numpy()})
     table["member"] = (table.index < ROWS).astype(int)
-    schema = quorate.Schema.infer(table, "member", keep=["score"], positive="1")
-    job_id = q.create(quorate.Evaluate(schema, score="score", parties=BANKS))
+    schema = quorate.Schema.infer(table, "member", keep=["score"], positive="1", exact=True)
+    job_id = q.create(quorate.Evaluate(schema, score="score", parties=BANKS, exact=True))
     result = q.run(lambda party: party.open(job_id).evaluate(table[party.index :: BANKS]))[0].all
     allowed = FALSE_POSITIVES * (len(table) - ROWS)
     steps = [

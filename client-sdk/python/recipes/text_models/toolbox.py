@@ -42,7 +42,7 @@ def measure(q: quorate.Local, folder: Path, seed: int) -> Figures:
     x = projection.transform(embed_messages(folder, "train")[0].numpy()).astype(np.float32)
     y = read_messages(folder, "train").category[: len(x)].str.contains("card").to_numpy(dtype=int)
     table = pd.DataFrame(x, columns=COLUMNS).assign(about_card=y)
-    schema = quorate.Schema.infer(table, "about_card", positive="1")
+    schema = quorate.Schema.infer(table, "about_card", positive="1", exact=True)
     order = np.random.default_rng(seed).permutation(len(x)).tolist()
     members, others = deal(order[:3000]), deal(order[3000:])
     np.random.seed(seed)  # The toolbox draws from the global generator.
@@ -78,6 +78,10 @@ def measure(q: quorate.Local, folder: Path, seed: int) -> Figures:
             f"{name}: the toolbox's scores equal ours": difference <= 1e-6,
         }
 
-    trees = quorate.Boost(schema, trees=20, depth=4, validation_fraction=0, parties=BANKS)
-    logistic = quorate.Train(schema, model="logistic", validation_fraction=0, parties=BANKS)
+    trees = quorate.Boost(
+        schema, trees=20, depth=4, validation_fraction=0, parties=BANKS, sealed=True
+    )
+    logistic = quorate.Train(
+        schema, model="logistic", validation_fraction=0, parties=BANKS, exact=True
+    )
     return attack("trees", trees, wrap_trees) | attack("logistic", logistic, wrap_pipeline)
