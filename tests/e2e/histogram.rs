@@ -22,7 +22,8 @@ fn job(parties: u32, tables: &str) -> Result<JobSpec> {
 fn manifest(parties: u32, tables: &str) -> Result<Manifest> {
     let (verify, exchange) = (VerifyKey([1; 32]), ExchangeKey([1; 32]));
     let authority = AuthorityKey { name: name("a"), verify, exchange, epoch: 0 };
-    Ok(job(parties, tables)?.into_manifest(name("t"), verify, vec![authority], [0; 16])?)
+    let job = crate::protection::name_protection(&job(parties, tables)?, 1);
+    Ok(job.into_manifest(name("t"), verify, vec![authority], [0; 16])?)
 }
 
 /// Runs a job with one file per party, and returns its counts.

@@ -58,7 +58,7 @@ async fn a_party_joins_no_job_that_names_a_customer() -> Result<()> {
         authorities.push(get(url).await?.json::<AuthorityInfo>().await?.key());
     }
     // A new version makes no such manifest.
-    let spec = JobSpec::of_workload("statistics", 3, stats("web"));
+    let spec = JobSpec { exact: Some(true), ..JobSpec::of_workload("statistics", 3, stats("web")) };
     let mut manifest = spec.into_manifest(name("t"), known.verify.into(), authorities, [3; 16])?;
     manifest.workload = stats(IBAN);
     let job = manifest.hash();

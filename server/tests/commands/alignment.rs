@@ -45,7 +45,7 @@ fn deploy(runtime: &Runtime, alter: fn(&str, Bytes) -> Option<Bytes>) -> (Testbe
     run_script(
         "for name in lender bureau network; do
           head -300 $name.csv >$name-few.csv
-          quorate schema infer $name-few.csv --identifier id $(test $name != lender || echo --target bad) >$name.toml
+          quorate schema infer --exact $name-few.csv --identifier id $(test $name != lender || echo --target bad) >$name.toml
         done",
         world.folder(),
     );

@@ -181,10 +181,11 @@ fn a_month_with_reversed_labels_is_no_success() {
         }
     };
     write_month(1);
-    let schema = world.run("schema infer a.csv --target fraud --ignore size --ignore loss");
+    let schema = world.run("schema infer --exact a.csv --target fraud --ignore size --ignore loss");
     world.write("s.toml", &schema);
     let run = |month: u64, schemas: [&str; 3]| {
-        let job = world.run("job create --train s.toml --parties 3 --rounds 4").trim().to_owned();
+        let job =
+            world.run("job create --train s.toml --parties 3 --rounds 4 --exact").trim().to_owned();
         let start = |(bank, schema): (&str, &str)| {
             let flags =
                 format!("--job {job} --data-set m{month} --schema {schema} --model {bank}.json");

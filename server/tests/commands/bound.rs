@@ -43,7 +43,7 @@ fn a_job_with_a_drafted_scaling_has_no_round_of_moments_and_its_retraining_keeps
     let written = std::fs::read_to_string(world.path("next.toml")).unwrap();
     assert!(written.contains("[scaling.age]\nmean = 50.0\ndeviation = 28.0\n"), "{written}");
     for (file, is_warned) in [("summed.toml", true), ("next.toml", false)] {
-        let output = world.attempt(&format!("job create {file}"));
+        let output = world.attempt(&format!("job create {file} --exact"));
         let notes = super::text(&output.stderr);
         assert!(output.status.success(), "{notes}");
         assert_eq!(notes.contains("the key `scaling`"), is_warned, "{notes}");

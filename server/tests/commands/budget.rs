@@ -28,7 +28,7 @@ fn jobs_spend_their_own_epsilon_until_the_remembered_limit() {
     assert_eq!(format!("{:.2}", budget["spent"][0]["zcdp"].as_f64().unwrap()), "2.92");
 
     let job = world.run(write_job(&world, 2));
-    assert!(!world.spawn("a", &data, &["--job", job.trim(), "--max-epsilon", "9"]).ends());
+    assert!(!world.spawn("a", &data, &["--job", job.trim()]).ends());
     assert!(world.said("a", "3.5 is allowed here"), "{}", world.log("a"));
     // The first round alone would have fitted.
     assert!(world.run("party budget --store a").contains("default: 4 rounds"));

@@ -56,7 +56,7 @@ fn no_command_writes_what_another_user_can_read() {
         let rows = String::from_iter((0..400).map(row));
         world.write(&format!("{bank}.csv"), &format!("amount,fraud\n{rows}"));
     }
-    let schema = world.run("schema infer 1.csv --target fraud");
+    let schema = world.run("schema infer --exact 1.csv --target fraud");
     let inputs = [
         world.write("own/schema.toml", &schema),
         world.write("own/2026-05.csv", &std::fs::read_to_string(world.path("1.csv")).unwrap()),
@@ -88,11 +88,11 @@ fn no_command_writes_what_another_user_can_read() {
         job
     };
     train("--epsilon 4 --title 2026-05", ["monthly", "second", "third"]);
-    let job = train("--validation-fraction 0.5", ["a", "b", "c"]);
+    let job = train("--exact --validation-fraction 0.5", ["a", "b", "c"]);
     world.write("policy.txt", &shell.run("log policy --store b"));
     let reader = shell.run("backup --make-key reader.key");
     for line in [
-        "train ../1.csv ../2.csv ../3.csv --target fraud --rounds 1",
+        "train ../1.csv ../2.csv ../3.csv --target fraud --rounds 1 --sealed",
         "predict model.json ../1.csv --out scores.csv --contributions why.csv --features features.csv",
         "model adapt model.json ../1.csv",
         "model export adapted.json --format sql --out adapted.sql",

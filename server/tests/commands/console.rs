@@ -218,9 +218,9 @@ fn only_the_creator_sees_a_model_and_its_quality() {
         world
             .write(&format!("{bank}.csv"), &format!("a<i>x,age,<u>y\n{}", rows.collect::<String>()))
     });
-    world.write("schema.toml", &world.run("schema infer 0.csv --target <u>y"));
+    world.write("schema.toml", &world.run("schema infer --exact 0.csv --target <u>y"));
     // The aggregator signs exact trees, and computes weights from the sums.
-    for (model, has_importance) in [("boost --exact", true), ("logistic", false)] {
+    for (model, has_importance) in [("boost --exact", true), ("logistic --exact", false)] {
         let settings = "--parties 3 --rounds 2 --validation-fraction 0.3 --token ana";
         let job = world.run(&format!("job create --train schema.toml --model {model} {settings}"));
         let job = job.trim();

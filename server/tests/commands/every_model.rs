@@ -225,10 +225,13 @@ mod long {
         let payments = ["accounts", "forest --depth 2"]
             .map(|model| format!("{PAYMENTS} --rounds 2 --model {model}"));
         for flags in horizontal.chain(vertical).chain(payments) {
-            check_table(&world, &flags);
+            check_table(
+                &world,
+                &format!("{flags}{}", if flags.starts_with(BANKS) { " --exact" } else { "" }),
+            );
             check_table(&world, &format!("{flags} --epsilon 3"));
         }
-        check_table(&world, &format!("{BANKS} --rounds 4 --validation-date date"));
+        check_table(&world, &format!("{BANKS} --sealed --rounds 4 --validation-date date"));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{ChildProcess, ProcessDeployment};
 
-/// Creates a job, runs it with three banks, and returns its id and its result.
+/// Creates an exact job, runs it with three banks, and returns its id and its result.
 pub(super) fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Value) {
     for bank in 0..3 {
         let row =
@@ -14,8 +14,8 @@ pub(super) fn run_job(world: &ProcessDeployment, arguments: &str) -> (String, Va
             &format!("age,fraud\n{}", (0..300).map(row).collect::<String>()),
         );
     }
-    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
-    let job = world.run(&format!("job create {arguments}")).trim().to_owned();
+    world.write("s.toml", &world.run("schema infer --exact 0.csv --target fraud"));
+    let job = world.run(&format!("job create {arguments} --exact")).trim().to_owned();
     let start = |bank| {
         let data = world.path(&format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
@@ -44,10 +44,10 @@ fn flags_set_the_standard_keys_and_written_files_use_them() {
         ("--learning-rate 20", "learning_rate is 20, but the allowed range is 1e-6 to 10"),
         ("--validation-fraction 0.9", "validation_fraction"),
     ] {
-        let error = world.fail(&format!("job create --train s.toml --parties 3 {flag}"));
+        let error = world.fail(&format!("job create --train s.toml --parties 3 --exact {flag}"));
         assert!(error.contains(key), "{flag}: {error}");
     }
-    let error = world.fail("job create --audit model.json --member trained --parties 3");
+    let error = world.fail("job create --audit model.json --member trained --parties 3 --exact");
     assert!(error.contains("`validation_fraction`"), "{error}");
 }
 
@@ -91,7 +91,7 @@ fn an_early_stop_and_flags_without_effect_are_reported() {
         ("--from model.json --validation-fraction 0.2", "--validation-fraction"),
         ("--evaluate model.json --parties 3 --rounds 2", "--rounds"),
     ] {
-        let said = super::text(&world.attempt(&format!("job create {job}")).stderr);
+        let said = super::text(&world.attempt(&format!("job create {job} --exact")).stderr);
         assert!(said.contains(&format!("warning: {flag} has no effect")), "{said}");
     }
 }

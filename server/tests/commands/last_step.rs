@@ -27,8 +27,8 @@ fn a_party_adapts_without_a_connection_and_a_failure_only_warns() {
         let table = world.path(&format!("{bank}.csv"));
         std::fs::copy(examples.join(format!("{bank}-may.csv")), table).unwrap();
     }
-    world.write("schema.toml", &world.run("schema infer bank-1.csv --target fraud"));
-    let flags = "--parties 3 --rounds 8 --validation-fraction 0.3";
+    world.write("schema.toml", &world.run("schema infer --exact bank-1.csv --target fraud"));
+    let flags = "--sealed --parties 3 --rounds 8 --validation-fraction 0.3";
     let job = world.run(&format!("job create --train schema.toml {flags}"));
     std::fs::create_dir(world.path("bank-3.adapted.json")).unwrap();
     // Writing to a pipe waits for its reader, so this party stays in its last step.

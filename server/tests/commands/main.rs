@@ -20,6 +20,7 @@ mod closed;
 mod console;
 mod crash;
 mod decisions;
+mod default_policy;
 mod demo;
 mod every_model;
 mod external;
@@ -40,6 +41,7 @@ mod outputs;
 mod own_rows;
 mod payments;
 mod private_trees;
+mod protections;
 mod proxy;
 mod queue;
 mod readme;
@@ -49,7 +51,6 @@ mod released;
 mod restores;
 mod routes;
 mod row_limits;
-mod sealed_default;
 mod sealed_models;
 mod services;
 mod small_commands;
@@ -266,22 +267,6 @@ fn a_party_that_cannot_take_part_says_why_and_what_to_do() {
     let done = world.party("bank-1", &good, &short).output().unwrap();
     let said = text(&done.stderr);
     assert!(said.contains("in use by another process") && said.contains("--jobs"), "{said}");
-}
-
-/// Whoever creates a job chooses its epsilon: a table `[privacy]` alone hides nothing.
-#[test]
-fn a_party_that_requires_privacy_refuses_hardly_any_noise() {
-    let world = ProcessDeployment::start_as(&["--max-epsilon", "1000", "--any-data-set"], &[]);
-    let data = world.write("d.csv", "1,2,3\n");
-    let weak = "title = \"weak\"\nmax_parties = 5\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n\
-                [privacy]\ndata_set = \"d\"\nepsilon = 1000.0\nclip = 10.0\nnoise_multiplier = 0.5\n";
-    world.write("weak.toml", weak);
-    let job = world.run("job create weak.toml").trim().to_owned();
-    let careful = ["--job", &job, "--require-privacy"];
-    assert!(!world.spawn("p", &data, &careful).ends());
-    assert!(world.said("p", "accept more with `--max-epsilon`"));
-    let _waits = world.spawn("q", &data, &[&careful[..], &["--max-epsilon", "1000"]].concat());
-    world.until(|| world.said("q", "of 3 parties are here: q"));
 }
 
 #[test]

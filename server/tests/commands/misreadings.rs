@@ -97,7 +97,7 @@ fn every_scorer_of_a_deployed_model_stops_at_a_broken_column() {
 #[test]
 fn a_dossier_refuses_a_job_that_was_cancelled_after_some_rounds() {
     let mut world = start();
-    let job = create(&world, "--train s.toml --parties 3 --rounds 900");
+    let job = create(&world, "--train s.toml --parties 3 --sealed --rounds 900");
     for name in BANKS {
         world.start(name, &format!("party --config {name}.toml --job {job}"));
     }
@@ -119,7 +119,7 @@ fn a_key_with_a_large_share_of_the_rows_must_be_declared() {
         let row = |row| format!("{},{},{}", key(row), row % 53, row % 2);
         write_table(&world, file, "card,amount,fraud", 300, row);
     }
-    let infer = "schema infer a.csv --target fraud --customer card";
+    let infer = "schema infer --exact a.csv --target fraud --customer card";
     for line in [infer, "train a.csv b.csv c.csv --target fraud --customer card --epsilon 4"] {
         let remedies = ["100 of 300 rows", "--placeholder \"00000000\"", "--large-customers"];
         assert_says(&world.fail(line), &remedies);

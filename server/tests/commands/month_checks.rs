@@ -16,7 +16,8 @@ fn train_anew(world: &mut Testbed, job: &str) {
 
 /// Gives the first bank a month's folder, and returns the flags that follow the month's name.
 fn prepare_month(world: &Testbed, name: &str) -> String {
-    run_script(&format!("cp s.toml schema.toml; cp bank-0.csv {name}.csv"), world.folder());
+    let dated = format!("sed '1s/$/,day/; 2,$s/$/,{name}-15/' bank-0.csv >{name}.csv");
+    run_script(&format!("cp s.toml schema.toml; {dated}"), world.folder());
     format!("month {name} --any-dates --accept --deadline 60s")
 }
 
@@ -26,7 +27,7 @@ fn the_check_of_a_month_and_the_doctor_refuse_what_the_month_refuses() {
     let store = "--store bank-0";
     let trees = format!("{TRAIN} {SHORT}");
     let first = create(&world, &format!("{trees} --epsilon 2"));
-    let second = create(&world, &trees);
+    let second = create(&world, &format!("{trees} --sealed"));
     for job in [first, second] {
         train_anew(&mut world, &job);
     }
@@ -34,20 +35,24 @@ fn the_check_of_a_month_and_the_doctor_refuse_what_the_month_refuses() {
         serde_json::from_str(&world.run(&format!("party budget {store} --json"))).unwrap();
     assert_eq!(budget["sealed_trainings"], json!({ "default": 1 }));
 
-    let decide = |level: &str| format!("quorate party decide {store} --schema s.toml {level}");
+    let decide =
+        |level: &str| format!("quorate party decide {store} --schema s.toml --date day {level}");
     let restore = format!(
         "mv bank-0 original; cp -a original bank-0; rm -rf guard; quorate key rotate {store} --rollback-guard guard"
     );
     let guarded = format!("quorate key rotate {store} --rollback-guard guard");
     let cases = [
-        (decide("--sealed --trainings 1"), "", "the limit is 1"),
+        (decide("--sealed --trainings 1"), "--sealed", "the limit is 1"),
         (decide("--private 2"), "--epsilon 1", "its limit is 2"),
         (
-            format!("{}; quorate party budget {store} --limit 0", decide("--private 9")),
+            format!(
+                "{}; quorate party budget {store} --data-set 2026-03 --limit 0",
+                decide("--private 9")
+            ),
             "--epsilon 1",
             "its limit is 0",
         ),
-        (format!("{}; {guarded}; {restore}", decide("--sealed")), "", "was restored"),
+        (format!("{}; {guarded}; {restore}", decide("--sealed")), "--sealed", "was restored"),
     ];
     for (at, (script, flags, cause)) in cases.into_iter().enumerate() {
         let (name, guard) =
@@ -74,7 +79,7 @@ fn the_check_of_a_month_and_the_doctor_refuse_what_the_month_refuses() {
 fn the_check_of_a_month_compares_the_export_with_the_stored_tables() {
     let mut world = start();
     let trees = format!("{TRAIN} {SHORT}");
-    let job = create(&world, &trees);
+    let job = create(&world, &format!("{trees} --sealed"));
     for name in BANKS {
         world.start(name, &format!("party --config {name}.toml --job {job} --data-set 2026-01"));
     }
@@ -84,17 +89,16 @@ fn the_check_of_a_month_compares_the_export_with_the_stored_tables() {
         world.run(&format!("party budget --store bank-0 --data-set {name} --limit 0.05"));
     }
     let cases = [
-        ("2026-01", "", "--max-sealed-trainings 1", "but --max-sealed-trainings is 1"),
-        ("2026-02", "", "", "already supplied as data set \"2026-01\""),
-        // A flag cannot raise a fixed limit, and a month without a limit has that of `default`.
-        ("2026-03", "--epsilon 1", "--max-epsilon 4", "0.05 is allowed here"),
-        ("2026-04", "--epsilon 1", "--require-privacy", "0.05 is allowed here"),
+        ("2026-02", "--sealed", "already supplied as data set \"2026-01\""),
+        // A month without a limit has that of `default`.
+        ("2026-03", "--epsilon 1", "0.05 is allowed here"),
+        ("2026-04", "--epsilon 1", "0.05 is allowed here"),
     ];
-    for (name, job_flags, flags, cause) in cases {
+    for (name, job_flags, cause) in cases {
         let month = prepare_month(&world, name);
         create(&world, &format!("{trees} --title {name} {job_flags}"));
         let codes = ["--check", ""].map(|check| {
-            let done = world.attempt(&format!("{month} {check} -- --config bank-0.toml {flags}"));
+            let done = world.attempt(&format!("{month} {check} -- --config bank-0.toml"));
             let said = text(&done.stderr);
             assert_says(&said, &[cause]);
             (done.status.code(), said.contains("BUDGET_SPENT"))

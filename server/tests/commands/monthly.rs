@@ -37,13 +37,13 @@ fn deployment(rows: u64) -> ProcessDeployment {
             world.write(&format!("{bank}-m{month}.csv"), &table(bank, month, rows));
         }
     }
-    world.write("s.toml", &world.run("schema infer 0-m1.csv --target outcome"));
+    world.write("s.toml", &world.run("schema infer --exact 0-m1.csv --target outcome"));
     world.until(|| world.attempt(STATS).status.success());
     world
 }
 
-const STATS: &str = "job create --stats s.toml --parties 3";
-const TRAIN: &str = "job create --train s.toml --parties 3 --validation-fraction 0.2";
+const STATS: &str = "job create --stats s.toml --parties 3 --exact";
+const TRAIN: &str = "job create --train s.toml --parties 3 --exact --validation-fraction 0.2";
 
 fn spawn(world: &ProcessDeployment, bank: u64, job: &str, files: &str, set: &str) -> ChildProcess {
     let data = world.path(&format!("{bank}-{files}.csv"));
@@ -152,7 +152,7 @@ fn twelve_months_run_from_a_script() {
             world.run(&format!("party agree {party}"));
         }
         let create = format!(
-            "job create --train s.toml --model logistic --rounds 2 --parties {}",
+            "job create --train s.toml --exact --model logistic --rounds 2 --parties {}",
             banks.len()
         );
         let (job, before) = (world.run(&create), std::fs::read(&model).ok());
@@ -216,7 +216,7 @@ fn train(world: &ProcessDeployment) -> String {
 
 /// Evaluates `model.json` on one month. Returns the job's id and its result, which is also in a file such as `m2.json`.
 fn evaluate(world: &ProcessDeployment, flags: &str, month: &str) -> (String, String) {
-    let create = format!("job create --evaluate model.json --parties 3 {flags}");
+    let create = format!("job create --evaluate model.json --parties 3 --exact {flags}");
     let job = run_job(world, &create, month, month);
     world.run(&format!("job result {job} --out {month}.json"));
     let result = world.run(&format!("job result {job}"));
@@ -242,7 +242,7 @@ fn a_dossier_shows_a_comparison_and_the_role_of_its_model() {
     let old = train(&world);
     let new = run_job(&world, &format!("{TRAIN} --rounds 1"), "m1", "m1");
     world.run(&format!("job result {new} --out new.json"));
-    let job = run_job(&world, "model compare model.json new.json --parties 3", "m2", "m2");
+    let job = run_job(&world, "model compare model.json new.json --parties 3 --exact", "m2", "m2");
     let result = world.run(&format!("job result {job}"));
     let verdict = result.lines().find(|line| line.contains("is better")).unwrap();
     for (training, role) in [(old, "old"), (new, "new")] {
@@ -256,8 +256,8 @@ fn a_dossier_shows_a_comparison_and_the_role_of_its_model() {
 fn the_job_list_distinguishes_a_comparison_from_an_evaluation() {
     let world = deployment(800);
     train(&world);
-    let comparison = world.run("model compare model.json model.json --parties 3");
-    let evaluation = world.run("job create --evaluate model.json --parties 3");
+    let comparison = world.run("model compare model.json model.json --parties 3 --exact");
+    let evaluation = world.run("job create --evaluate model.json --parties 3 --exact");
     // The aggregator serves a job's package only after the authorities have approved the job.
     world.until(|| world.run("job list").contains("  compare  "));
     let list = world.run("job list");

@@ -6,7 +6,7 @@ use quorate_client::learn::model_file::ModelFile;
 use quorate_tests::testbed::Testbed;
 use serde_json::Value;
 
-use super::sealed_models::{self, SAFE_SETTING, assert_says, create};
+use super::sealed_models::{self, assert_says, create};
 use super::tables::run_script;
 
 const BANKS: u64 = 5;
@@ -21,7 +21,7 @@ struct Level {
     month: &'static str,
 }
 
-const SEALED: Level = Level { decision: "--sealed", job: "", month: "" };
+const SEALED: Level = Level { decision: "--sealed", job: "--sealed", month: "" };
 /// Three such jobs cost epsilon 4.
 const PRIVATE: Level = Level { decision: "--private 4", job: "--epsilon 2.18", month: "--adapt" };
 
@@ -79,7 +79,6 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
     let world = sealed_models::start();
     let (folder, aggregator) = (world.path(""), world.aggregator_url.clone().unwrap());
     let settings = std::fs::read_to_string(world.path("bank-0.toml")).unwrap();
-    let settings = settings.replace(SAFE_SETTING, level.map_or(SAFE_SETTING, |_| "\n"));
     for bank in 0..BANKS {
         std::fs::create_dir(world.path(&bank.to_string())).unwrap();
         world.write(
@@ -89,7 +88,7 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
         world.write("first.csv", &format!("{HEADER}{}", draw_month(bank, 1)));
         world.write(
             &format!("{bank}/schema.toml"),
-            &world.run("schema infer first.csv --target fraud"),
+            &world.run("schema infer --exact first.csv --target fraud"),
         );
         if let Some(Level { decision, .. }) = level {
             world.run(&format!(
@@ -121,7 +120,7 @@ fn run_months(trees: &[u32], level: Option<&Level>) -> (Testbed, Vec<String>) {
             wait",
             level.map_or("", |own| own.month),
             env!("CARGO_MANIFEST_DIR"),
-            read_analyst_command(&format!("--rounds {trees} {}", level.map_or("", |own| own.job)))
+            read_analyst_command(&format!("--rounds {trees} {}", level.map_or(SEALED.job, |own| own.job)))
         );
         stopped.extend(
             run_script(&script, &folder).0.lines().map(|line| format!("month {month}: {line}")),

@@ -124,6 +124,6 @@ fn a_written_table_has_no_formula_and_reads_as_before() {
     assert!(written.starts_with("'=kind,'-B2,y\n'=1+1,0,0\n'+A1,1,1\n'@x,2,0\n"), "{written}");
     // The canaries are random, so only the table's own rows read the same.
     world.write("train.csv", &String::from_iter(written.split_inclusive('\n').take(301)));
-    let infer = |file| world.run(&format!("schema infer {file} --target y"));
+    let infer = |file| world.run(&format!("schema infer --exact {file} --target y"));
     assert_eq!(infer("train.csv"), infer("t.csv"));
 }

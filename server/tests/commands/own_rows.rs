@@ -19,7 +19,7 @@ fn make_table(bank: usize, is_poisoned: bool) -> String {
 
 /// Runs a job of three banks, and returns its id.
 fn run_job(world: &ProcessDeployment, settings: &str) -> String {
-    let create = format!("job create {settings} --parties 3");
+    let create = format!("job create {settings} --parties 3 --exact");
     let job = world.run(&create).trim().to_owned();
     let start = |bank| {
         world.spawn(&format!("bank-{bank}"), &world.path(&format!("{bank}.csv")), &["--job", &job])
@@ -35,7 +35,7 @@ fn a_bank_audits_a_model_and_repairs_its_table() {
     for bank in 0..3 {
         world.write(&format!("{bank}.csv"), &make_table(bank, bank == 0));
     }
-    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer --exact 0.csv --target fraud"));
     let job = run_job(&world, "--train s.toml --model mlp --rounds 2 --validation-fraction 0.2");
     world.run(&format!("job result {job} --json --out model.json"));
 

@@ -354,7 +354,8 @@ fn a_bank_pays_for_a_training_before_its_flags_leave() {
     assert_says(&all.world.fail(&bank), &["add --max-queries 2000000"]);
     let checked = run_loudly(&all.world, &format!("{bank} --max-queries 2000000"));
     assert_says(&checked, &["can read the severity", "whatever the epsilon", "only an alert"]);
-    let poor = all.take_part("bank0", &second, "bank0.csv --max-epsilon 5");
+    all.world.run("party decide --store bank0 --payments");
+    let poor = all.take_part("bank0", &second, "bank0.csv");
     assert_says(&all.world.fail(&poor), &["BUDGET_SPENT"]);
 }
 

@@ -1,11 +1,10 @@
-//! Tests private trees through the commands: their budgets, their files, and the jobs that cannot
-//! have them.
+//! Tests private trees through the commands: their budgets and their files.
 
 use quorate_tests::testbed::Testbed;
 use serde_json::{Value, json};
 
 use super::invented_rows::train;
-use super::sealed_models::{BANKS, assert_says, create, run_loudly, start};
+use super::sealed_models::{BANKS, assert_says, create, run_loudly, start_with_default_policy};
 use super::test_program;
 
 const TRAIN: &str = "--train s.toml --parties 3 --rounds 3 --depth 2";
@@ -17,7 +16,10 @@ fn read_model(world: &Testbed, bank: &str) -> Value {
 
 #[test]
 fn strict_banks_train_and_continue_private_trees_within_their_budget() {
-    let mut world = start();
+    let mut world = start_with_default_policy();
+    for name in BANKS {
+        world.run(&format!("party decide --store {name} --private 6"));
+    }
     let job =
         create(&world, &format!("{TRAIN} --epsilon 4 --data-set y26 --validation-fraction 0.3"));
     train(&mut world, &job);
@@ -41,7 +43,7 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
         world.run(&format!("model export bank-0.json --format {format} --out exported.{format}"));
     }
 
-    assert_says(&world.fail("job create --from bank-0.json"), &["set an epsilon"]);
+    assert_says(&world.fail("job create --from bank-0.json --sealed"), &["remove --sealed"]);
     let next = create(&world, "--from bank-0.json --epsilon 3");
     train(&mut world, &next);
     let second = read_model(&world, "bank-0");
@@ -66,49 +68,12 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
 }
 
 #[test]
-fn the_creator_is_told_why_trees_with_noise_are_not_private() {
-    let world = start();
-    create(&world, TRAIN);
-    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
-    let head = "title = 't'\nmax_parties = 3\nprivacy = { data_set = 'd', epsilon = 1.0 }";
-    let (way, private) = ("to get private trees, ", "private trees, and counts");
-    for (general, trees, expected) in [
-        ("format = 2", "", Ok(private)),
-        ("", "", Ok(private)),
-        ("format = 2", "splits = 'best'", Err("remove splits")),
-        ("format = 2", "splits = 'random'", Err("remove splits")),
-        ("format = 2", "edition = 2", Err("remove edition")),
-        ("format = 2", "depth = 8", Err("lower depth")),
-    ] {
-        world.write(
-            "j.toml",
-            &format!("{general}\n{head}\n[boost]\n{trees}\n[boost.schema]\n{schema}"),
-        );
-        let said = run_loudly(&world, "job create j.toml");
-        let check = format!("party --config bank-0.toml --check --job {}", &said[..64]);
-        assert_eq!(run_loudly(&world, &check).contains(private), expected == Ok(private));
-        assert_eq!(said.contains(way), expected.is_err(), "{said}");
-        assert_says(&said, &[expected.err().unwrap_or("")]);
-    }
-    let create = format!("job create {TRAIN} --epsilon 1");
-    for (flags, remedy) in [
-        ("--monotone amount=1", "remove the monotone"),
-        ("--quorum 2", "set quorum"),
-        ("--exact", "remove --exact"),
-    ] {
-        assert_says(&run_loudly(&world, &format!("{create} {flags}")), &["warning: ", way, remedy]);
-    }
-    assert_says(&world.fail(&format!("{create} --early-stopping")), &["remove early stopping"]);
-    assert_says(&world.fail("job create j.toml --epsilon 1"), &["--epsilon requires --train"]);
-}
-
-#[test]
 fn train_shows_what_the_noise_costs() {
     let world = Testbed::new(test_program());
     let row = |row: usize| format!("{},{}\n", row * 37 % 1000, u8::from(row * 37 % 1000 > 700));
     world.write("t.csv", &format!("amount,fraud\n{}", String::from_iter((0..6000).map(row))));
     let said = run_loudly(&world, "train t.csv --target fraud --epsilon 4 --rounds 2 --depth 2");
-    assert_says(&said, &["AP alone", "AP joint", "AP sealed", "AP adapted"]);
+    assert_says(&said, &["AP alone", "AP joint", "AP adapted"]);
     assert!(!said.contains(FEW_CASES), "{said}");
     assert_eq!(read_model(&world, "model")["workload"]["boost"]["edition"], 9);
 }

@@ -132,7 +132,8 @@ fn every_entrance_yields_the_recorded_manifests_and_the_same_for_the_same_job() 
             };
             let file = format!("files/{file}");
             let expected = &manifests[&("command", file.as_str())];
-            assert!(expected.is_some(), "{file}");
+            // Private trees need two authorities.
+            assert!(expected.is_some() || authorities == 1, "{file}");
             for entrance in [("python", file.as_str()), ("python", class), ("command", flags)] {
                 if entrance.1 != "-" {
                     assert_eq!(

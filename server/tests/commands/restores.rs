@@ -239,9 +239,7 @@ fn no_backup_replaces_another_or_copies_a_moved_store() {
 fn a_finished_job_opens_after_the_authority_and_the_party_have_rotated() {
     let mut world = ProcessDeployment::start();
     let (job, data) = (world.create("sum", 2, 1), world.write("d.csv", "1,2,3\n"));
-    let take_part = |world: &ProcessDeployment, name| {
-        world.spawn(name, &data, &["--job", &job, "--require-verified"])
-    };
+    let take_part = |world: &ProcessDeployment, name| world.spawn(name, &data, &["--job", &job]);
     assert!(["a", "b"].map(|name| take_part(&world, name)).iter_mut().all(ChildProcess::ends));
     world.kill("auth-1");
     world.run("authority rotate --store auth-1");

@@ -15,14 +15,14 @@ fn deployment(rows: [usize; 3]) -> ProcessDeployment {
             &format!("amount,fraud\n{}", (0..rows).map(row).collect::<String>()),
         );
     }
-    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
-    world.until(|| world.attempt("job create --stats s.toml --parties 3").status.success());
+    world.write("s.toml", &world.run("schema infer --exact 0.csv --target fraud"));
+    world.until(|| world.attempt("job create --stats s.toml --exact --parties 3").status.success());
     world
 }
 
 /// Runs a job, and returns its result as text and as JSON.
 fn result(world: &ProcessDeployment, settings: &str) -> (String, Value) {
-    let job = world.run(&format!("job create {settings} --parties 3"));
+    let job = world.run(&format!("job create {settings} --parties 3 --exact"));
     let job = job.trim();
     let start = |bank| {
         let own = world.path(&format!("{bank}.json"));
@@ -117,7 +117,7 @@ fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
             "--audit model.json",
             "--train s.toml --tune",
         ] {
-            world.run(&format!("job create {job} --parties 3 --max-rows 2000000"));
+            world.run(&format!("job create {job} --parties 3 --exact --max-rows 2000000"));
         }
         let (_, json) = result(&world, "--from model.json --rounds 1 --max-rows 2000000");
         assert_eq!(
@@ -136,7 +136,8 @@ fn the_limit_applies_to_trainings_and_to_jobs_about_their_models() {
 fn the_creator_hears_only_of_a_limit_that_a_table_can_reach() {
     let world = deployment([900, 800, 700]);
     for (parties, note) in [("3", None), ("3 --model logistic", Some(1 << 20))] {
-        let created = world.attempt(&format!("job create --train s.toml --parties {parties}"));
+        let created =
+            world.attempt(&format!("job create --train s.toml --exact --parties {parties}"));
         let said = text(&created.stderr);
         let rows = said.split_once("tables of up to ").and_then(|(_, rest)| rest.split_once(' '));
         assert_eq!(rows.map(|(rows, _)| rows.parse::<u64>().unwrap()), note, "{said}");
@@ -146,7 +147,7 @@ fn the_creator_hears_only_of_a_limit_that_a_table_can_reach() {
 #[test]
 fn a_limit_beyond_the_sums_is_rejected_with_the_largest_one() {
     let world = deployment([100; 3]);
-    let create = "job create --stats s.toml --parties 11";
+    let create = "job create --stats s.toml --exact --parties 11";
     let said = world.fail(&format!("{create} --max-rows 20000000000"));
     assert!(said.contains("at most 12494450315"), "{said}");
     for rows in [3_050_402, 5_000_000, 12_494_450_315u64] {
@@ -169,7 +170,7 @@ fn a_grown_table_counts_from_300_new_rows_on() {
     let rows = || result(&world, "--stats s.toml").1["statistics"]["rows"].as_u64().unwrap();
     assert_eq!([rows(), rows()], [3000, 3000]);
     append(299);
-    let job = world.run("job create --stats s.toml --parties 3");
+    let job = world.run("job create --stats s.toml --exact --parties 3");
     let start = |bank| {
         world.spawn(
             &format!("bank-{bank}"),
@@ -186,7 +187,7 @@ fn a_grown_table_counts_from_300_new_rows_on() {
 #[test]
 fn a_party_with_a_renamed_column_can_correct_its_file_and_join() {
     let world = deployment([100; 3]);
-    let job = world.run("job create --stats s.toml --parties 3");
+    let job = world.run("job create --stats s.toml --exact --parties 3");
     let more = ["--job", job.trim()];
     assert!(!world.spawn("bank-0", &world.write("renamed.csv", "sum,fraud\n1,no\n"), &more).ends());
     assert!(world.said("bank-0", "rename.NAME = \"amount\""));

@@ -1,14 +1,12 @@
 //! Tests what banks get from a sealed job: model files, covers, exports, the card, the dossier and the logs.
 
-use quorate_tests::testbed::{Testbed, text, wait_until};
+use quorate_tests::testbed::{Testbed, text};
 use serde_json::Value;
 
 use super::test_program;
 
 pub(super) const BANKS: [&str; 3] = ["bank-0", "bank-1", "bank-2"];
-pub(super) const SAFE_SETTING: &str = "\nsealed-until-decided = true\n";
-const REJECTION: &str = "MANIFEST_BELOW_MINIMA: this party requires sealing";
-const EXACT_WARNING: &str = "these trees are not sealed";
+const REJECTION: &str = "MANIFEST_BELOW_MINIMA: this party keeps jobs to its schema";
 
 /// Starts two authorities and an aggregator. Writes each bank's table, and its settings as `quorate init` prints them.
 pub(super) fn start() -> Testbed {
@@ -27,11 +25,30 @@ pub(super) fn start() -> Testbed {
             "init party --name {name} --store {name} --data {name}.csv --model {name}.json --authority {first} \
              --authority {second}"
         ));
-        assert_says(&settings, &[SAFE_SETTING]);
         world.write(&format!("{name}.toml"), &settings);
     }
-    world.write("s.toml", &world.run("schema infer bank-0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer --exact bank-0.csv --target fraud"));
     world
+}
+
+/// As [`start`], with stores that have the default policy.
+pub(super) fn start_with_default_policy() -> Testbed {
+    let mut world = start();
+    world.has_default_policy = true;
+    world
+}
+
+/// As [`start`], with banks that consent to sealed trees on the schema `s.toml`.
+pub(super) fn start_with_consent() -> Testbed {
+    let world = start_with_default_policy();
+    consent_to_sealing(&world);
+    world
+}
+
+pub(super) fn consent_to_sealing(world: &Testbed) {
+    for name in BANKS {
+        world.run(&format!("party decide --store {name} --schema s.toml --sealed"));
+    }
 }
 
 pub(super) fn create(world: &Testbed, flags: &str) -> String {
@@ -54,8 +71,9 @@ pub(super) fn assert_says(said: &str, phrases: &[&str]) {
 
 #[test]
 fn banks_get_one_sealed_model_and_keep_their_covers() {
-    let mut world = start();
-    let job = create(&world, "--train s.toml --parties 3 --rounds 12 --validation-fraction 0.3");
+    let mut world = start_with_consent();
+    let job =
+        create(&world, "--train s.toml --parties 3 --rounds 12 --sealed --validation-fraction 0.3");
     let limits = "Any two of the aggregator, the searcher auth-1 and the dealer auth-2 together";
     let checked = run_loudly(&world, &format!("party --config bank-0.toml --job {job} --check"));
     assert_says(&checked, &[limits, "the data fit"]);
@@ -65,7 +83,7 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     for name in BANKS {
         world.ends(name);
         let log = world.log(name);
-        assert!(!log.contains(EXACT_WARNING) && !log.contains(" 0 rows"), "{log}");
+        assert!(!log.contains(" 0 rows"), "{log}");
         assert_says(&log, &["joint model: ", "our own rows alone: "]);
     }
 
@@ -122,8 +140,11 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     let dossier = std::fs::read_to_string(world.path("dossier.html")).unwrap();
     assert_says(&dossier, &[limits, "parties</th><td>about 3", "figures are approximate"]);
     for page in [card, dossier] {
-        assert!(!page.contains("sums are exact") && !page.contains("can rebuild"), "{page}");
-        assert_says(&page, &["fixed noise on every sum", "splits and values carry noise"]);
+        assert!(!page.contains("sums are exact"), "{page}");
+        assert_says(
+            &page,
+            &["rebuild frauds", "fixed noise on every sum", "splits and values carry noise"],
+        );
     }
 
     world.run("log export --store agg --out logs");
@@ -139,36 +160,9 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
 }
 
 #[test]
-fn a_bank_that_requires_sealing_stays_out_of_exact_jobs() {
-    let mut world = start();
-    let job = create(&world, "--train s.toml --parties 3 --rounds 2 --exact");
-
-    // A sum would read the table row by row.
-    let sum = "title = \"rows\"\nmax_parties = 3\nquorum = 3\n[sum]\ndim = 3\nmax_abs = 1000\n";
-    world.write("sum.toml", sum);
-    create(&world, "sum.toml");
-    world.start("any", "party --config bank-2.toml --auto-join");
-    wait_until("both jobs to be skipped", || world.log("any").matches("is skipped").count() == 2);
-    assert_says(&world.log("any"), &[REJECTION, "it would sum single rows"]);
-
-    // Without the requirement a bank joins with a warning, and with it the bank does not resume.
-    let strict = std::fs::read_to_string(world.path("bank-1.toml")).unwrap();
-    world.write("lax.toml", &strict.replace(SAFE_SETTING, "\n"));
-    let checked = world.run(&format!("party --config lax.toml --job {job} --check"));
-    assert_says(&checked, &[EXACT_WARNING]);
-    world.start("lax", &format!("party --config lax.toml --job {job}"));
-    wait_until("the warning", || world.log("lax").contains(EXACT_WARNING));
-    world.kill("lax");
-    for name in ["bank-1", "bank-0"] {
-        let refused = world.fail(&format!("party --config {name}.toml --job {job}"));
-        assert_says(&refused, &[REJECTION, "ask for sealed trees or for noise"]);
-    }
-}
-
-#[test]
-fn a_bank_that_requires_sealing_lets_no_creator_aim_at_one_row() {
-    let mut world = start();
-    let first = create(&world, "--train s.toml --parties 3 --rounds 4");
+fn a_bank_that_consents_to_sealing_lets_no_creator_aim_at_one_row() {
+    let mut world = start_with_consent();
+    let first = create(&world, "--train s.toml --parties 3 --rounds 4 --sealed");
     for name in BANKS {
         world.start(name, &format!("party --config {name}.toml --job {first}"));
     }
@@ -181,36 +175,36 @@ fn a_bank_that_requires_sealing_lets_no_creator_aim_at_one_row() {
     let mut crafted: Value = serde_json::from_str(&model).unwrap();
     crafted["state"]["progress"]["Boost"]["trees"][0]["nodes"][1]["leaf"] = 1_000.into();
     world.write("crafted.json", &crafted.to_string());
-    let next = create(&world, "--from crafted.json --rounds 4");
+    let next = create(&world, "--from crafted.json --rounds 4 --sealed");
     let refused = world.fail(&format!("party --config bank-0.toml --job {next}"));
-    assert_says(&refused, &[REJECTION, "a model that the party has not trained"]);
-    let next = create(&world, "--from bank-0.json --rounds 4");
+    assert_says(&refused, &["sealed trees that this party has not trained"]);
+    let next = create(&world, "--from bank-0.json --rounds 4 --sealed");
     world.run(&format!("party --config bank-0.toml --job {next} --check"));
 
     // One row in a thousand has the amount 37.
-    let aimed = "format = 2\ntitle = 'aimed'\nmax_parties = 3\nquorum = 3\n[boost.schema]\ntarget = 'amount'\n\
+    let aimed = "format = 2\ntitle = 'aimed'\nmax_parties = 3\nquorum = 3\nsealed = true\n[boost.schema]\ntarget = 'amount'\n\
         classes = ['none', '37']\ncolumns = [{ name = 'channel', kind = { category = { levels = ['web', 'shop'] } } }]\n";
     world.write("aimed.toml", aimed);
     let check =
         format!("party --config bank-0.toml --job {} --check", create(&world, "aimed.toml"));
-    let refused = world.fail(&format!("{check} --schema s.toml"));
+    let refused = world.fail(&check);
     assert_says(&refused, &[REJECTION, "not the target and classes"]);
-    assert_says(&world.fail(&check), &["earlier jobs on data set default counted"]);
 }
 
 #[test]
 fn a_numeric_target_trains_a_regression_in_the_range_of_the_schema_file() {
-    let mut world = start();
-    let schema = world.run("schema infer bank-0.csv --target amount");
+    let mut world = start_with_consent();
+    let schema = world.run("schema infer --exact bank-0.csv --target amount");
     world.write("s.toml", &schema);
+    consent_to_sealing(&world);
     world.write("narrow.toml", &schema.replace("min = 0, max = 1024", "min = 998, max = 999"));
-    let narrow = create(&world, "--train narrow.toml --parties 3");
+    let narrow = create(&world, "--train narrow.toml --parties 3 --sealed");
     let party =
         |name: &str, job: &str| format!("party --config {name}.toml --schema s.toml --job {job}");
     let refused = world.fail(&format!("{} --check", party("bank-0", &narrow)));
     assert_says(&refused, &[REJECTION, "range of \"amount\" differs"]);
 
-    let job = create(&world, "--train s.toml --parties 3 --rounds 4");
+    let job = create(&world, "--train s.toml --parties 3 --rounds 4 --sealed");
     for name in BANKS {
         world.start(name, &party(name, &job));
     }

@@ -16,7 +16,10 @@ fn write_rows(world: &ProcessDeployment, name: &str, classes: [&str; 2]) -> std:
 
 fn create(world: &ProcessDeployment, keys: &str, table: &str) -> String {
     let kind = &table[1..table.find(']').unwrap()];
-    world.write("job.toml", &format!("title = 't'\n{keys}\n{table}\n[{kind}.schema]\n{SCHEMA}"));
+    world.write(
+        "job.toml",
+        &format!("title = 't'\nexact = true\n{keys}\n{table}\n[{kind}.schema]\n{SCHEMA}"),
+    );
     world.run("job create job.toml").trim().to_owned()
 }
 

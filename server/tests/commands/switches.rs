@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use quorate_tests::testbed::{NOISE_SEED, Testbed, text};
+use quorate_tests::testbed::{ANY_JOB, NOISE_SEED, Testbed, text};
 
 use super::test_program;
 
@@ -57,11 +57,11 @@ fn only_the_test_program_repeats_its_noise() {
 #[test]
 fn only_the_test_program_switches_a_check_off() {
     let mutant = ("QUORATE_MUTANT", "Minima");
-    let sum = SumDeployment::start(test_program(), SUM).sum("--require-privacy", mutant);
+    let sum = SumDeployment::start(test_program(), SUM).sum("--min-k 4", mutant);
     assert!(sum.contains("sum: [3,6,9]"), "{sum}");
 
     let world = SumDeployment::start(USERS_PROGRAM, SUM);
-    let flags = format!("--require-privacy --job {}", world.testbed.run("job create job.toml"));
+    let flags = format!("--min-k 4 --job {}", world.testbed.run("job create job.toml"));
     let done = world.party("a", &flags, mutant).output().unwrap();
     let error = text(&done.stderr);
     assert!(!done.status.success() && error.contains("MANIFEST_BELOW_MINIMA"), "{error}");
@@ -74,4 +74,19 @@ fn only_the_test_program_accepts_a_weak_scheme() {
     SumDeployment::start(test_program(), &job).testbed.run("job create job.toml");
     let error = SumDeployment::start(USERS_PROGRAM, &job).testbed.fail("job create job.toml");
     assert!(error.contains("\"paillier-512-insecure\" is unknown"), "{error}");
+}
+
+#[test]
+fn only_the_test_program_allows_any_job_by_a_variable() {
+    let job =
+        "title = 't'\nmax_parties = 3\nexact = true\n[histogram]\ncolumn = 'a'\nedges = [1]\n";
+    for (program, is_allowed) in [(test_program(), true), (USERS_PROGRAM, false)] {
+        let world = SumDeployment::start(program, job);
+        world.testbed.write("rows.csv", "a\n1\n");
+        let flags = format!("--check --job {}", world.testbed.run("job create job.toml"));
+        let done = world.party("a", &flags, (ANY_JOB, "1")).output().unwrap();
+        let said = text(&done.stderr);
+        assert_eq!(done.status.success(), is_allowed, "{said}");
+        assert_eq!(said.contains("needs your consent to exact"), !is_allowed, "{said}");
+    }
 }

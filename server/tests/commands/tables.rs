@@ -73,14 +73,15 @@ fn the_tutorial_and_the_guide_run_as_written() {
     let card = read("model-card.md");
     assert!(card.contains("| bank\\-3 |") || card.contains("| bank-3 |"), "{card}");
     assert!(card.contains("Predicts fraud (0, 1)") && card.contains("- AUC: 0."), "{card}");
-    assert!(!card.contains("can rebuild the rows of a rare class"), "{card}");
-    let is_sealed = |name: &str| ModelFile::read(&folder.join(name)).unwrap().workload.is_sealed();
-    assert!(is_sealed("model.json"));
+    assert!(card.contains("Protection: private") && !card.contains("rebuild"), "{card}");
+    let is_private =
+        |name: &str| ModelFile::read(&folder.join(name)).unwrap().workload.has_private_trees();
+    assert!(is_private("model.json"));
     let jobs = read("jobs.txt");
     assert!(jobs.lines().count() > 5, "{jobs}");
     assert!(jobs.lines().skip(1).all(|job| job.contains(" done ")), "{jobs}");
     assert_ne!(hash("updated.json"), hash("model.json"));
-    assert!(is_sealed("updated.json"));
+    assert!(is_private("updated.json"));
 }
 
 /// Only one bank has new rows next month. The others' are the same, and they take part all the same.
@@ -98,8 +99,10 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
     };
     let mut files = [write(1, 0, 700), write(2, 700, 1400), write(3, 1400, 2100)];
     let infer = |file: &Path| {
-        let inferred =
-            quorate().args(["schema", "infer", "--target", "default"]).arg(file).output();
+        let inferred = quorate()
+            .args(["schema", "infer", "--exact", "--target", "default"])
+            .arg(file)
+            .output();
         world.write(
             &format!("{}.toml", file.file_stem().unwrap().display()),
             &text(&inferred.unwrap().stdout),
@@ -111,7 +114,7 @@ fn next_month_goes_on_from_the_model_whatever_the_banks_have_new() {
     let models: Vec<PathBuf> =
         (1..4).map(|bank| world.path(&format!("model-{bank}.json"))).collect();
     let run = |create: &[&str], files: &[PathBuf; 3]| -> Value {
-        let created = world.job(&[&["create"], create].concat());
+        let created = world.job(&[&["create", "--exact"], create].concat());
         assert!(created.status.success(), "{}", text(&created.stderr));
         let job = text(&created.stdout).trim().to_owned();
         let parties = (1..4).zip(files).zip(&models).map(|((bank, file), model)| {
@@ -159,7 +162,7 @@ fn an_inferred_schema_in_json_quotes_no_single_cell() {
     let rows: String = (0..60).map(row).collect();
     std::fs::write(folder.path().join("rows.csv"), format!("at,amount,y\n{rows}")).unwrap();
     let (sent, warnings) =
-        run_script("quorate schema infer rows.csv --target y --json", folder.path());
+        run_script("quorate schema infer --exact rows.csv --target y --json", folder.path());
     assert!(sent.contains("column at is left out"), "{sent}");
     assert!(!sent.contains(":47") && !sent.contains("rare-class"), "{sent}");
     assert!(warnings.contains("rare-class"), "{warnings}");
@@ -184,7 +187,7 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
             .unwrap();
         (1..=2).for_each(|month| write(bank, month, 600, |_, _| ()));
     }
-    world.write("s.toml", &world.run("schema infer bank-0/1.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer --exact bank-0/1.csv --target fraud"));
     let (folder, aggregator) = (world.path(""), world.aggregator_url.as_ref().unwrap());
     let run = |script: &str| {
         let start = format!(
@@ -198,7 +201,7 @@ fn the_monthly_script_trains_each_month_in_its_own_job_and_stops_at_a_faulty_exp
     let read = |name: &str| std::fs::read_to_string(folder.join("bank-0").join(name)).unwrap();
     let last_line = || read("log").lines().last().unwrap_or_default().to_owned();
     // The older job is the later month's. The first month's job lacks a fourth bank, and is replaced.
-    let flags = "--train s.toml --rounds 8 --title";
+    let flags = "--train s.toml --sealed --rounds 8 --title";
     sealed_models::create(&world, &format!("{flags} 2 --parties 3"));
     let job = sealed_models::create(&world, &format!("{flags} 1 --parties 4"));
     let replace = format!(
@@ -283,17 +286,17 @@ fn spellings_of_labels_agree_and_a_target_of_counts_can_be_a_number() {
     }
     let run = |script: &str| run_script(script, folder.path());
     run(
-        "for bank in a b c; do quorate schema infer $bank.csv --target y --positive TRUE >$bank.toml; done",
+        "for bank in a b c; do quorate schema infer --exact $bank.csv --target y --positive TRUE >$bank.toml; done",
     );
     for order in ["a.toml b.toml c.toml", "c.toml b.toml a.toml"] {
         let (_, said) = run(&format!("quorate schema check {order}"));
         assert!(!said.contains("warning"), "{said}");
     }
-    let (schema, said) = run("quorate schema infer a.csv --target days");
+    let (schema, said) = run("quorate schema infer --exact a.csv --target days");
     assert!(schema.contains("classes") && said.contains("add --numeric days"), "{said}");
-    let (schema, _) = run("quorate schema infer a.csv --target days --numeric days");
+    let (schema, _) = run("quorate schema infer --exact a.csv --target days --numeric days");
     assert!(schema.contains("target_range = { min = 0, max = 64 }"), "{schema}");
-    let (_, said) = run("quorate schema infer a.csv --target days --categorical days");
+    let (_, said) = run("quorate schema infer --exact a.csv --target days --categorical days");
     assert!(!said.contains("--numeric"), "{said}");
 }
 
@@ -307,7 +310,7 @@ fn a_unit_is_doubted_by_firm_medians_only() {
         let rows = format!("sparse,amount,y\n{}", String::from_iter((0..rows).map(row)));
         std::fs::write(folder.path().join(format!("{bank}.csv")), rows).unwrap();
     }
-    let script = "for bank in 0 1 2; do quorate schema infer $bank.csv --target y >$bank.toml; done; ! quorate schema check ?.toml";
+    let script = "for bank in 0 1 2; do quorate schema infer --exact $bank.csv --target y >$bank.toml; done; ! quorate schema check ?.toml";
     let (_, said) = run_script(script, folder.path());
     assert!(said.contains("units.amount = 0.01") && !said.contains("units.sparse"), "{said}");
 }

@@ -87,7 +87,7 @@ fn list_names(summary: &Value) -> Vec<&str> {
 fn the_model_uses_all_rows_and_a_second_training_compares_it() {
     let folder = TrainingFolder::new();
     let (printed, said) =
-        folder.run(&format!("{TABLES} --target fraud --rounds 4 --ignore age --json"), 0);
+        folder.run(&format!("{TABLES} --target fraud --sealed --rounds 4 --ignore age --json"), 0);
     assert_eq!(said.matches("protects nothing").count(), 1, "{said}");
     assert_eq!(said.matches("column id is left out").count(), 1, "{said}");
     let summary: Value = serde_json::from_str(&printed).unwrap();
@@ -152,7 +152,7 @@ fn dated_tables_are_judged_on_their_newest_rows_and_noise_does_not_rank() {
 fn two_trainings_give_equal_trees_only_with_the_same_seed() {
     let folder = TrainingFolder::new();
     let train = |seed: Option<&str>| {
-        let flags = "--target fraud --rounds 2 --depth 2 --validation-fraction 0.3";
+        let flags = "--target fraud --sealed --rounds 2 --depth 2 --validation-fraction 0.3";
         let mut command = folder.command(&format!("{TABLES} {flags}"));
         command.env_remove(NOISE_SEED).envs(seed.map(|seed| (NOISE_SEED, seed)));
         let done = command.output().unwrap();
@@ -169,10 +169,10 @@ fn two_trainings_give_equal_trees_only_with_the_same_seed() {
 fn one_table_is_split_and_two_tables_are_two_banks() {
     let folder = TrainingFolder::new();
     let flags = "--target fraud --rounds 2 --validation-fraction 0.3";
-    let summary = folder.train(&format!("a.csv {flags}"));
+    let summary = folder.train(&format!("a.csv --sealed {flags}"));
     assert_eq!(list_names(&summary), ["part-1", "part-2", "part-3"]);
     assert_eq!((folder.count_covered_rows(), &summary["second_training"]), (600, &false.into()));
-    let summary = folder.train(&format!("a.csv b.csv --model logistic {flags}"));
+    let summary = folder.train(&format!("a.csv b.csv --model logistic --exact {flags}"));
     assert_eq!(list_names(&summary), ["a", "b"]);
 }
 
@@ -183,7 +183,7 @@ fn a_bank_with_its_own_format_needs_the_suggested_lines() {
         let amount = row * 7919 % 1000;
         format!("{},{},{}", amount * 100, ["A", "W"][row % 2], u8::from(amount >= 700))
     });
-    let (_, said) = folder.run(&format!("{TABLES} --target fraud"), 1);
+    let (_, said) = folder.run(&format!("{TABLES} --target fraud --sealed"), 1);
     let lines = [
         "rename.Betrag = \"amount\"",
         "units.amount = 0.01",
@@ -194,11 +194,12 @@ fn a_bank_with_its_own_format_needs_the_suggested_lines() {
     }
     assert!(said.contains("pass each with --schema"), "{said}");
     for (name, lines) in [("a", &[][..]), ("b", &[]), ("c", &lines)] {
-        let inferred = folder.0.run(&format!("schema infer {name}.csv --target fraud"));
+        let inferred = folder.0.run(&format!("schema infer --exact {name}.csv --target fraud"));
         folder.0.write(&format!("{name}.toml"), &(inferred + &lines.join("\n")));
     }
     let schemas = "--schema a.toml --schema b.toml --schema c.toml";
-    let summary = folder.train(&format!("{TABLES} {schemas} --rounds 4 --validation-fraction 0.2"));
+    let summary =
+        folder.train(&format!("{TABLES} {schemas} --sealed --rounds 4 --validation-fraction 0.2"));
     assert!(summary["banks"][2]["comparison"]["joint"]["auc"].as_f64().unwrap() > 0.9, "{summary}");
 }
 
@@ -206,7 +207,7 @@ fn a_bank_with_its_own_format_needs_the_suggested_lines() {
 fn an_error_names_the_file_and_keeps_the_old_model() {
     let folder = TrainingFolder::new();
     folder.0.write("model.json", "old");
-    folder.0.write("a.toml", &folder.0.run("schema infer a.csv --target fraud"));
+    folder.0.write("a.toml", &folder.0.run("schema infer --exact a.csv --target fraud"));
     folder.write_table("other", "sum", |row| format!("{row},app,{}", row % 2));
     folder.write_table("reversed", "amount", |row| {
         format!("{row},{},{}", ["app", "web"][row % 2], u8::from(row < 550))
@@ -219,11 +220,11 @@ fn an_error_names_the_file_and_keeps_the_old_model() {
         ("a.csv b.csv c.csv --target label", "a.csv: no column \"label\""),
         ("a.csv --target age --schema a.toml", "the target of a.toml is not \"age\""),
         (
-            "a.csv b.csv reversed.csv --target fraud",
+            "a.csv b.csv reversed.csv --target fraud --sealed",
             "reversed.csv: column fraud: 550 of 600 labels",
         ),
         ("a.csv --schema a.toml --depth 99", "depth is 99"),
-        ("a.csv b.csv --target fraud", "boosted trees need three banks"),
+        ("a.csv b.csv --target fraud --sealed", "boosted trees need three banks"),
         // This one fails in its party, while the others wait.
         ("a.csv other.csv c.csv --schema a.toml", "other.csv: no column \"amount\""),
     ] {
@@ -237,7 +238,8 @@ fn an_error_names_the_file_and_keeps_the_old_model() {
 fn no_role_survives_a_signal() {
     for (signal, folders) in [("INT", 0), ("KILL", 1)] {
         let folder = TrainingFolder::new();
-        let mut command = folder.command(&format!("{TABLES} --target fraud --rounds 1000"));
+        let mut command =
+            folder.command(&format!("{TABLES} --target fraud --sealed --rounds 1000"));
         let mut training = command.stderr(Stdio::null()).spawn().unwrap();
         wait_until("three services and three parties", || folder.count_processes() == 6);
         assert!(
@@ -259,7 +261,8 @@ fn no_role_survives_a_signal() {
 #[test]
 fn a_numeric_target_is_compared_by_its_error() {
     let folder = TrainingFolder::new();
-    let flags = "--target amount --rounds 20 --learning-rate 0.2 --validation-fraction 0.2";
+    let flags =
+        "--target amount --sealed --rounds 20 --learning-rate 0.2 --validation-fraction 0.2";
     let summary = folder.train(&format!("{TABLES} {flags}"));
     for model in ["own_rmse", "joint_rmse"] {
         // The label splits the amounts at 700, which leaves a deviation of 176 instead of 289.
@@ -282,7 +285,7 @@ fn a_folder_of_parts_is_one_table() {
         let (_, said) = folder.run(&format!("{arguments} --target fraud"), 1);
         assert!(said.contains(why), "{said}");
     }
-    let summary = folder.train("parts --target fraud --rounds 2");
+    let summary = folder.train("parts --target fraud --sealed --rounds 2");
     assert_eq!(list_names(&summary), ["part-1", "part-2", "part-3"]);
     assert_eq!(folder.count_covered_rows(), 1800);
 }

@@ -38,7 +38,8 @@ fn check_public_table(folder: impl AsRef<Path>, file: &str, flags: &str) {
     for (number, text) in banks.iter().enumerate() {
         world.write(&format!("{number}.csv"), text);
     }
-    let line = format!("train 0.csv 1.csv 2.csv 3.csv 4.csv --model bayes --target {flags}");
+    let line =
+        format!("train 0.csv 1.csv 2.csv 3.csv 4.csv --model bayes --exact --target {flags}");
     let said = run_loudly(&world, &line);
     let is_guess =
         |line: &&str| line.starts_with("warning") && !FACTS.iter().any(|fact| line.contains(fact));
@@ -110,7 +111,7 @@ fn a_training_names_true_causes_and_each_file_in_its_own_script() {
             },
         );
     }
-    let train = "train Süd.csv 銀行.csv बैंक.csv --target धोखे --model bayes";
+    let train = "train Süd.csv 銀行.csv बैंक.csv --target धोखे --model bayes --exact";
     assert_says(
         &world.fail(train),
         &[
@@ -120,7 +121,7 @@ fn a_training_names_true_causes_and_each_file_in_its_own_script() {
     );
     for (bank, line) in [("Süd", ""), ("銀行", "units.\"रकम में\" = 0.01"), ("बैंक", "units.fee = -1")]
     {
-        let schema = world.run(&format!("schema infer {bank}.csv --target धोखे"));
+        let schema = world.run(&format!("schema infer --exact {bank}.csv --target धोखे"));
         world.write(&format!("{bank}.toml"), &format!("{line}\n{schema}"));
     }
     let schemas = "--schema Süd.toml --schema 銀行.toml --schema बैंक.toml";
@@ -162,15 +163,19 @@ fn a_repeated_name_and_a_time_of_day_stop_nothing_and_skewed_amounts_keep_their_
         });
     }
     for model in ["id3", "bayes"] {
-        let line =
-            format!("train a.csv b.csv c.csv --target fraud --ignore Account --model {model}");
+        let line = format!(
+            "train a.csv b.csv c.csv --target fraud --ignore Account --exact --model {model}"
+        );
         let summary: Value = serde_json::from_str(&world.run(&format!("{line} --json"))).unwrap();
         assert!(summary["all_banks"]["joint"]["auc"].as_f64().unwrap() > 0.9, "{summary}");
         assert_eq!(world.run("predict model.json a.csv --alerts 3").lines().count(), 4);
     }
-    let said = run_loudly(&world, "schema infer a.csv --target fraud");
+    let said = run_loudly(&world, "schema infer --exact a.csv --target fraud");
     assert_says(&said, &["name = \"Time.hour\"", "Account is left out: its name appears twice"]);
-    assert_says(&world.fail("schema infer a.csv --target Account"), &["\"Account\" appears twice"]);
+    assert_says(
+        &world.fail("schema infer --exact a.csv --target Account"),
+        &["\"Account\" appears twice"],
+    );
 }
 
 #[test]
@@ -183,7 +188,8 @@ fn counts_and_durations_identify_nobody_and_merged_spellings_are_named() {
         let version = ["1.1", "1.10", "2"][row % 3];
         format!("{},{count},{change},{version},{},{}", row % 25, ["A", "a", "B"][row % 3], row % 2)
     });
-    let said = run_loudly(&world, "schema infer a.csv --target fraud --categorical version");
+    let said =
+        run_loudly(&world, "schema infer --exact a.csv --target fraud --categorical version");
     assert!(!said.contains("left out"), "{said}");
     assert_says(&said, &["levels = [\"1.1\", \"1.10\", \"2\"]", "\"A\" and \"a\" count as one"]);
 

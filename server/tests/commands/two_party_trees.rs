@@ -13,8 +13,11 @@ fn two_parties_train_trees_only_with_consent() {
         bureau += &format!("c{row},{debt}\n");
     }
     let tables = [world.write("lender.csv", &lender), world.write("bureau.csv", &bureau)];
-    world.write("lender.toml", &world.run("schema infer lender.csv --identifier id --target late"));
-    let schema = world.run("schema infer bureau.csv --identifier id");
+    world.write(
+        "lender.toml",
+        &world.run("schema infer --exact lender.csv --identifier id --target late"),
+    );
+    let schema = world.run("schema infer --exact bureau.csv --identifier id");
     world.write("bureau.toml", &schema);
     world.write("shop.toml", &schema);
 

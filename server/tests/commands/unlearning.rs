@@ -25,20 +25,21 @@ fn without_consent_a_regression_gets_noise_and_trees_are_refused() {
         let rows: String = (0..300).map(row).collect();
         world.write(&format!("{bank}.csv"), &format!("age,fraud\n{rows}"));
     }
-    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer --exact 0.csv --target fraud"));
     let unlearn = |job: &str, flags: &str| -> Value {
         let printed = world.run(&format!("job unlearn {job} --party bank-3 --json {flags}"));
         serde_json::from_str(&printed).unwrap()
     };
 
-    let trees = run_job(&world, "--train s.toml --parties 4 --model boost --rounds 1", 4);
+    let trees = run_job(&world, "--train s.toml --parties 4 --exact --rounds 1", 4);
     let error = world.fail(&format!("job unlearn {trees} --party bank-3 --out trees.toml"));
     assert!(error.contains("quorate party agree") && error.contains("--retrain exact"), "{error}");
     assert!(!world.path("trees.toml").exists());
     let exact = unlearn(&trees, "--retrain exact --out trees.toml");
     assert_eq!((&exact["consent"], &exact["needs_consent"]), (&json!(false), &json!(true)));
 
-    let regression = run_job(&world, "--train s.toml --parties 4 --model logistic --rounds 2", 4);
+    let regression =
+        run_job(&world, "--train s.toml --parties 4 --exact --model logistic --rounds 2", 4);
     let noisy = unlearn(&regression, "--out noisy.toml");
     assert_eq!((&noisy["retrain"], &noisy["needs_consent"]), (&json!("noisy"), &json!(false)));
     let next = run_job(&world, "noisy.toml", 3);

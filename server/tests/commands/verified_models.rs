@@ -6,7 +6,7 @@ use super::{ChildProcess, ProcessDeployment, text};
 
 /// Trains a model with the three banks from `first` on, and returns the model's file.
 fn train(world: &ProcessDeployment, settings: &str, first: usize) -> Value {
-    let job = world.run(&format!("job create --parties 3 {settings}")).trim().to_owned();
+    let job = world.run(&format!("job create --parties 3 --exact {settings}")).trim().to_owned();
     let start = |bank: usize| {
         let data = world.path(&format!("{bank}.csv"));
         world.spawn(&format!("bank-{bank}"), &data, &["--job", &job])
@@ -30,7 +30,7 @@ fn the_export_of_one_job_has_the_events_of_rejected_strangers() {
         let rows = "1,no\n2,yes\n".repeat(150);
         world.write(&format!("{bank}.csv"), &format!("age,fraud\n{rows}"));
     }
-    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer --exact 0.csv --target fraud"));
     let model = train(&world, "--train s.toml --model logistic --rounds 1", 0);
     let job = model["job"].as_str().unwrap();
     // A new store has other keys than those that the services know under this name.
@@ -51,7 +51,7 @@ fn only_the_model_that_a_bank_computed_is_proved() {
         let rows: String = (0..300).map(row).collect();
         world.write(&format!("{bank}.csv"), &format!("age,fraud\n{rows}"));
     }
-    world.write("s.toml", &world.run("schema infer 0.csv --target fraud"));
+    world.write("s.toml", &world.run("schema infer --exact 0.csv --target fraud"));
     let trees = train(&world, "--train s.toml --model boost --rounds 1", 0);
     let weights = train(&world, "--train s.toml --model logistic --rounds 2", 3);
     world.run("log export --store agg --out logs");

@@ -11,7 +11,7 @@ use quorate_client::store::{DATABASE, Store};
 use quorate_tests::testbed::wait_for_unlock;
 use serde_json::Value;
 
-use super::{ProcessDeployment, isolated_command, test_program, text};
+use super::{ChildProcess, ProcessDeployment, isolated_command, test_program, text};
 
 const MANUAL: &str = include_str!("../../../docs/verify.md");
 const NOISE: &str = "rounds = 2\nmax_abs = 1000\n[privacy]\ndata_set = \"accounts\"\nepsilon = 3.0\ndelta = 1e-6\n\
@@ -137,8 +137,7 @@ fn a_reused_sum_is_provable_and_as_verified_as_it_was() {
     world.create("ready", 2, 1);
     for (scheme, values, verifiers) in [("pad", "0.1,0.2\n", 1), ("secagg-plus", "0.3,0.4\n", 0)] {
         run_average(&world, scheme, values);
-        let job = run_average(&world, "pad", values);
-        assert_eq!(world.log("bank-1").contains("no party has verified"), verifiers == 0);
+        let job = run_average(&world, scheme, values);
         world.run(&format!("log export --store agg --out {scheme}"));
         world.run(&format!("log export --store auth-1 --with-sets --out {scheme}"));
         world.write("policy.txt", &world.run("log policy --store bank-1"));
@@ -149,15 +148,19 @@ fn a_reused_sum_is_provable_and_as_verified_as_it_was() {
 }
 
 #[test]
-fn a_late_party_does_not_skip_a_reused_sum() {
+fn a_job_with_tags_takes_no_sum_that_an_earlier_job_left_unverified() {
     let world = ProcessDeployment::start();
     world.create("ready", 2, 1);
-    let (mut job, data) = (String::new(), world.path("data.csv"));
-    for (scheme, values) in [("secagg-plus", "0.1,0.2\n"), ("pad", "0.1,0.2\n0.3,0.4\n")] {
-        job = run_average(&world, scheme, values);
-    }
-    assert!(!world.spawn("late", &data, &["--job", &job, "--require-verified"]).ends());
-    assert!(world.log("late").contains("no party has verified"), "{}", world.log("late"));
+    run_average(&world, "secagg-plus", "0.1,0.2\n");
+    world.write(
+        "job.toml",
+        "title = 't'\nmax_parties = 3\nquorum = 3\n[average]\ndim = 2\nrounds = 1\n",
+    );
+    let (job, data) = (world.run("job create job.toml"), world.path("data.csv"));
+    let spawn = |name| world.spawn(name, &data, &["--job", job.trim(), "--weight", "1"]);
+    let mut banks = ["bank-1", "bank-2", "bank-3"].map(spawn);
+    assert_eq!(banks.each_mut().map(ChildProcess::ends), [false; 3]);
+    assert!(world.said("bank-1", "no party has verified"), "{}", world.log("bank-1"));
 }
 
 #[test]

@@ -3,11 +3,11 @@
 use quorate_tests::testbed::text;
 use serde_json::{Value, json};
 
-use super::sealed_models::{BANKS, assert_says, create, run_loudly, start};
+use super::sealed_models::{BANKS, assert_says, create, run_loudly, start_with_default_policy};
 
 #[test]
 fn weights_dates_and_amounts_work_from_the_schema_to_the_alerts() {
-    let mut world = start();
+    let mut world = start_with_default_policy();
     for (bank, name) in BANKS.into_iter().enumerate() {
         let row = |row: usize| {
             let (amount, day) = ((row * 37 + bank * 11) % 1000, 1 + row / 40);
@@ -19,11 +19,12 @@ fn weights_dates_and_amounts_work_from_the_schema_to_the_alerts() {
         world.write(&format!("{name}.csv"), &format!("date,amount,w,fraud\n{bad}{rows}"));
     }
     let (infer, fault) = ("--target fraud --weight w", "bank-2.csv: line 2, column w: \"-1\"");
-    assert_says(&world.fail(&format!("schema infer bank-2.csv {infer}")), &[fault]);
-    let own = world.run(&format!("schema infer bank-0.csv {infer}"));
+    assert_says(&world.fail(&format!("schema infer --exact bank-2.csv {infer}")), &[fault]);
+    let own = world.run(&format!("schema infer --exact bank-0.csv {infer}"));
     world.write("own.toml", &own);
     world.write("s.toml", &world.run("schema check own.toml own.toml"));
-    let flags = "--rounds 8 --depth 2 --validation-date date --early-stopping --monotone amount=1";
+    let flags =
+        "--sealed --rounds 8 --depth 2 --validation-date date --early-stopping --monotone amount=1";
     let job = create(&world, &format!("--train s.toml --parties 3 {flags}"));
     let undeclared = world.fail(&format!("party --config bank-0.toml --job {job} --check"));
     assert_says(&undeclared, &["no schema file (--schema) that declares the weight \"w\""]);
@@ -31,6 +32,9 @@ fn weights_dates_and_amounts_work_from_the_schema_to_the_alerts() {
     let check = format!("party --config bank-0.toml --schema own.toml --job {job} --check");
     assert_says(&world.fail(&check), &[date]);
     world.write("own.toml", &own.replace("columns = [", &format!("columns = [{date},")));
+    for name in BANKS {
+        world.run(&format!("party decide --store {name} --schema own.toml --sealed"));
+    }
     for name in &BANKS[..2] {
         world.start(name, &format!("party --config {name}.toml --schema own.toml --job {job}"));
     }
@@ -51,9 +55,10 @@ fn weights_dates_and_amounts_work_from_the_schema_to_the_alerts() {
     assert_eq!(roles, [&weight, &json!("increasing"), &json!("validation-date")]);
 
     // A bank that has trained with the weights, or lacks them, may evaluate the model. Another must declare them.
-    let job = create(&world, "--evaluate bank-0.json --parties 3");
+    world.run("party decide --store bank-0 --withdraw");
+    world.has_default_policy = false;
+    let job = create(&world, "--evaluate bank-0.json --parties 3 --exact");
     let settings = std::fs::read_to_string(world.path("bank-0.toml")).unwrap();
-    let settings = settings.replace(super::sealed_models::SAFE_SETTING, "\n");
     world.write("old.toml", &settings);
     world.write("new.toml", &settings.replace("\"bank-0\"", "\"bank-9\""));
     world.write("plain.csv", "date,amount,fraud\n2026-06-01,900,yes\n2026-06-02,100,no\n");

@@ -29,9 +29,9 @@ fn plan(kind: WorkloadKind) -> (&'static str, &'static str, Option<WorkloadKind>
         Audit, Average, Bayes, Boost, Evaluate, Payments, Stats, Sum, Train, Tree, Tune, Vertical,
     };
     match kind {
-        Boost => ("--train s.toml --parties 3 --rounds 2 --depth 1", "may", Some(Train)),
+        Boost => ("--train s.toml --parties 3 --sealed --rounds 2 --depth 1", "may", Some(Train)),
         Train => (
-            "--train s.toml --parties 3 --model logistic --rounds 1 --validation-fraction 0.3",
+            "--train s.toml --parties 3 --exact --model logistic --rounds 1 --validation-fraction 0.3",
             "may",
             Some(Tree),
         ),
@@ -41,10 +41,10 @@ fn plan(kind: WorkloadKind) -> (&'static str, &'static str, Option<WorkloadKind>
             Some(Bayes),
         ),
         Bayes => ("--train s.toml --parties 3 --model bayes --epsilon 1", "may", Some(Stats)),
-        Stats => ("--stats s.toml --parties 3", "may", Some(Tune)),
-        Tune => ("--train s.toml --parties 3 --tune --rounds 2", "may", Some(Evaluate)),
-        Evaluate => ("--evaluate bank1-Train.json --parties 3", "may", Some(Audit)),
-        Audit => ("--audit bank1-Train.json --parties 3", "may", Some(Sum)),
+        Stats => ("--stats s.toml --exact --parties 3", "may", Some(Tune)),
+        Tune => ("--train s.toml --parties 3 --tune --rounds 2 --exact", "may", Some(Evaluate)),
+        Evaluate => ("--evaluate bank1-Train.json --exact --parties 3", "may", Some(Audit)),
+        Audit => ("--audit bank1-Train.json --exact --parties 3", "may", Some(Sum)),
         Sum => ("sum.toml", "sum", Some(Average)),
         Average => ("average.toml", "average", Some(Vertical)),
         Vertical => {
@@ -99,11 +99,11 @@ fn stores_that_finished_every_kind_of_job_survive_every_maintenance_command() {
           {each_authority} quorate invite $name --store $own; done | cat - agg.invite | quorate join --store $name
           cp {examples}/payments/$name.csv $name-payments.csv
         done
-        quorate schema infer bank-1-may.csv --target fraud >s.toml
+        quorate schema infer --exact bank-1-may.csv --target fraud >s.toml
         head -300 lender.csv >bank1-own.csv; head -300 bureau.csv >bank2-own.csv; head -300 network.csv >bank3-own.csv
         for at in 1 2 3; do
           head -600 bank-$at-may.csv >bank$at-may.csv; echo $at,2 >bank$at-sum.csv; echo 0.$at,0.5 >bank$at-average.csv
-          quorate schema infer bank$at-own.csv --identifier id $(test $at != 1 || echo --target bad) >bank$at.toml
+          quorate schema infer --exact bank$at-own.csv --identifier id $(test $at != 1 || echo --target bad) >bank$at.toml
         done",
         PARTIES.join(" ")
     );

@@ -296,7 +296,7 @@ fn no_probe_kills_a_standby_or_a_party() {
 #[test]
 fn the_chart_runs_a_month_and_mutual_tls() {
     let chart = HelmChart::new();
-    let month = "role=party,cron.schedule=@daily,month.folder=/tmp,month.settings.check=true,settings.max-epsilon=2";
+    let month = "role=party,cron.schedule=@daily,month.folder=/tmp,month.settings.check=true,settings.min-k=3";
     let Some(pod) = chart.pod("bank", &[month, "mutualTls.existingSecret=own"]) else { return };
     assert_eq!(pod.container()["workingDir"], "/tmp");
     assert_eq!(pod.arguments()[..3], ["month", "--check", "--"]);

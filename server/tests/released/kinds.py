@@ -29,6 +29,8 @@ EXEMPT = {
     ],
     "needs a key of more than a megabyte, whose bytes it only repeats": ["released-key-chunk"],
 }
+# The kinds that earlier stores have, and that nothing reads.
+UNREAD = {"tagged-job"}
 
 CONSTANT = re.compile(r'((?:///.*\n)*)(pub)?.*const (\w+): &str = "([a-z-]+)";')
 DESCRIBES_KIND = re.compile(r"/// (At an aggregator: k|K)inds? of .*(record|machine)")
@@ -89,7 +91,7 @@ def main() -> None:
     restored = list_declared_kinds([crate for crate in CRATES if crate != "server/authority"])
     fates = tomllib.loads((FOLDER / "restored.toml").read_text()).values()
     judged = {kind for table in fates for kinds in table.values() for kind in kinds}
-    stored = set().union(*map(list_fixture_kinds, FOLDER.glob("*.tar.gz")))
+    stored = set().union(*map(list_fixture_kinds, FOLDER.glob("*.tar.gz"))) - UNREAD
     exempt = {kind for kinds in EXEMPT.values() for kind in kinds}
     print(f"{len(declared)} kinds, of which {len(declared & stored)} have a fixture")
     faults = {

@@ -295,6 +295,7 @@ impl Crash {
             straggler_grace_seconds: 1.0,
             key_seconds: 60.0,
             max_attempts: 50,
+            exact: Some(true),
             ..JobSpec::of_training(&format!("crash {number}"), banks, table)
         }
     }

@@ -96,7 +96,7 @@ fn start_training(world: &mut Testbed, authorities: &[String; 2], flags: &str) {
     world.write("all.csv", text);
     world.write(
         "schema.toml",
-        &world.run("schema infer all.csv --target good --ignore id --ignore fold"),
+        &world.run("schema infer --exact all.csv --target good --ignore id --ignore fold"),
     );
     let job =
         world.run(&format!("job create --train schema.toml --parties 3 {flags}")).trim().to_owned();
@@ -143,7 +143,7 @@ fn early_stopping_compares_losses_with_noise() {
     let urls = authorities.each_ref().map(String::as_str);
     world.aggregator_url = Some(world.aggregator("agg", &urls).serve());
     // These trees are too weak to lower an exact loss. Noise favours one of 24 later bundles, except once in a million runs.
-    let flags = "--rounds 100 --depth 1 --learning-rate 0.00001 --early-stopping 100";
+    let flags = "--sealed --rounds 100 --depth 1 --learning-rate 0.00001 --early-stopping 100";
     start_training(&mut world, &authorities, flags);
     let model = finish_training(&mut world);
     let Workload::Boost(spec) = &model.workload else { unreachable!() };
@@ -152,7 +152,7 @@ fn early_stopping_compares_losses_with_noise() {
 
 #[test]
 fn sealed_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
-    train_through_crashes("--rounds 16 --monotone re02=1,re03=-1", 16, Victims::InTurn);
+    train_through_crashes("--sealed --rounds 16 --monotone re02=1,re03=-1", 16, Victims::InTurn);
 }
 
 #[test]
@@ -165,7 +165,7 @@ mod long {
 
     #[test]
     fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
-        train_through_crashes("--rounds 32 --monotone re02=1,re03=-1", 32, Victims::All);
+        train_through_crashes("--sealed --rounds 32 --monotone re02=1,re03=-1", 32, Victims::All);
     }
 
     #[test]

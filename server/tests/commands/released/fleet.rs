@@ -41,6 +41,7 @@ impl ReleasedFleet {
     pub(crate) fn new(binary: &str) -> Self {
         let mut testbed = Testbed::new(binary);
         testbed.aggregator_url = Some(format!("http://{AGGREGATOR}"));
+        testbed.has_default_policy = true;
         Self(testbed)
     }
 

@@ -15,7 +15,7 @@ use super::{FIXTURES, tar};
 
 pub(super) const BANKS: [&str; 3] = ["bank-1", "bank-2", "bank-3"];
 pub(super) const HOLDERS: [&str; 3] = ["lender", "registry", "shop"];
-pub(super) const CONSENT: &str = "--seen-alone --max-epsilon 100";
+pub(super) const CONSENT: &str = "--seen-alone";
 
 /// An unpacked fixture of `make_history.py`.
 pub(super) struct StoredDeployment {

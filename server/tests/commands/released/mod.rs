@@ -21,6 +21,7 @@
 //! `format-6-faded-lifts` has a payments model of format 3, with its scores.
 //! `format-6-surveys` has vertical trees of edition 3, and naive Bayes with skewed bins, with their scores.
 //! `format-6-succeeded` has a successor, and a bank that has retired one authority and followed the move of another.
+//! `format-6-upgraded` has a bank whose limit has become its default budget, and whose running job is approved.
 //! The modules `editions`, `history` and `external` have the records that such a fleet does not write.
 
 mod editions;
@@ -261,8 +262,12 @@ fn old_copies_yield_sketches_and_can_be_erased() -> Result<()> {
     ensure!(fleet.0.run("party list-copies --store party-training-0").contains("no table copies"));
 
     // The sketches tell the same table from a changed one.
+    fleet.0.has_default_policy = false;
     fleet.0.write("training-0.csv", shorter);
-    fleet.0.write("job.toml", &fleet::TRAINING.replace("rounds = ", "rounds = 1 # "));
+    fleet.0.write(
+        "job.toml",
+        &format!("exact = true{}", fleet::TRAINING.replace("rounds = ", "rounds = 1 # ")),
+    );
     job.id = fleet.command(&["job", "create", "job.toml"]);
     fleet.parties(&job);
     for party in ["training-0", "training-1", "training-2"] {

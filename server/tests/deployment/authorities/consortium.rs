@@ -252,8 +252,9 @@ impl Consortium {
             .map(|epsilon| format!("[privacy]\ndata_set = '{scheme}'\nepsilon = {epsilon:?}"));
         let job = format!(
             "format = 2\ntitle = 'h'\nmax_parties = {count}\nquorum = {count}\nscheme = '{scheme}'\nmodulus_bits = 32\n\
-             [histogram]\ncolumn = 'amount'\nedges = [500]\nmax_rows = 1000\n{}",
-            privacy.unwrap_or_default()
+             exact = {is_exact}\n[histogram]\ncolumn = 'amount'\nedges = [500]\nmax_rows = 1000\n{}",
+            privacy.unwrap_or_default(),
+            is_exact = epsilon.is_none()
         );
         self.world.write("job.toml", &job);
         self.run("job.toml", parties, "amounts", &format!("--data-set {scheme}"))

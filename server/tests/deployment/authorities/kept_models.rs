@@ -72,7 +72,7 @@ fn a_restarted_bank_gets_its_verified_result_although_an_authority_is_lost_or_re
         log.lines().find(|line| line.starts_with("done after 1 rounds")).unwrap().to_owned()
     };
     for bank in &BANKS[..2] {
-        all.join(bank, &job, "amounts", "--require-verified");
+        all.join(bank, &job, "amounts", "");
         all.world.ends(bank);
         assert_eq!(find_result(&all, bank), find_result(&all, "bank3"));
     }

@@ -136,7 +136,7 @@ fn a_complete_review_opens_no_accounts_from_an_authority_that_came_later() {
 #[test]
 fn a_successor_must_know_a_sum_whose_result_the_parties_have_not_fetched() {
     let mut all = Consortium::deploy();
-    let job = "format = 2\ntitle = 'h'\nmax_parties = 4\nquorum = 4\n[histogram]\ncolumn = 'amount'\nedges = [500]\nmax_rows = 1000";
+    let job = "format = 2\ntitle = 'h'\nmax_parties = 4\nquorum = 4\nexact = true\n[histogram]\ncolumn = 'amount'\nedges = [500]\nmax_rows = 1000";
     all.world.write("job.toml", job);
     let job = all.create("job.toml").unwrap();
     // The only round stays open while one party is paused.

@@ -55,7 +55,7 @@ fn run_sum(world: &mut HostWorld, job: &str, stores: &[&str]) {
 /// Runs statistics over the tables of the first `count` banks, and returns the outcome.
 fn run_statistics(world: &mut HostWorld, count: usize) -> String {
     let job = world.create(&format!(
-        "title = 's'\nmax_parties = {count}\nquorum = {count}\n[stats]\n[stats.schema]\ntarget = 'fraud'\n\
+        "title = 's'\nmax_parties = {count}\nquorum = {count}\nexact = true\n[stats]\n[stats.schema]\ntarget = 'fraud'\n\
          classes = ['0', '1']\ncolumns = [{{ name = 'amount', kind = {{ numeric = {{ offset = 0.0, scale_log2 = 10 }} }} }}]\n"
     ));
     for (index, bank) in BANKS[..count].iter().enumerate() {

@@ -35,7 +35,7 @@ fn training(prepared: &PreparedData) -> JobSpec {
         seed: 7,
     };
     let banks = u32::try_from(BANKS).unwrap();
-    let job = JobSpec::of_training("replicas", banks, table);
+    let job = JobSpec { exact: Some(true), ..JobSpec::of_training("replicas", banks, table) };
     JobSpec { quorum: banks, round_timeout_seconds: 120.0, straggler_grace_seconds: 1.0, ..job }
 }
 
@@ -71,10 +71,11 @@ async fn sealed_trees(
     let text = include_str!("../../../../data/ionosphere.csv");
     let (header, rows) = text.split_once('\n').context("a header")?;
     world.testbed.write("all.csv", text);
-    let schema = world.command("schema infer all.csv --target good --ignore id --ignore fold")?;
+    let schema =
+        world.command("schema infer --exact all.csv --target good --ignore id --ignore fold")?;
     world.testbed.write("own.toml", &schema);
     let schema = world.command("schema check own.toml")?;
-    let head = "title = 't'\nmax_parties = 3\nquorum = 3\n[boost]\ntrees = 8";
+    let head = "title = 't'\nmax_parties = 3\nquorum = 3\nsealed = true\n[boost]\ntrees = 8";
     world.testbed.write("job.toml", &format!("{head}\n[boost.schema]\n{schema}"));
     let job = world.command("job create job.toml")?;
     let job = job.parse().map_err(anyhow::Error::msg)?;

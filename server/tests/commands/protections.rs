@@ -1,13 +1,13 @@
-//! The choice between sealed and exact trees when a job is created.
+//! Tests that a job gets the protection that its creator names, which is private by default, and never a weaker one.
 
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::workload::{BoostSpec, Workload};
 use quorate_runtime::service::Service;
 use serde_json::{Value, json};
 
+use super::sealed_models::assert_says;
 use super::{ChildProcess, ProcessDeployment, Testbed, fetch, test_program, text};
 
-const EXACT_NOTE: &str = "note: this job trains exact trees, whose sums let the aggregator";
 const SERVICES_REMEDY: &str = "use an aggregator with at least two authorities";
 const SCHEMA: &str = "target = \"fraud\"\nclasses = [\"no\", \"yes\"]\n\
     columns = [{ name = \"age\", kind = { numeric = { offset = 50.0, scale_log2 = 6 } } }]";
@@ -46,78 +46,91 @@ fn fetch_manifest(world: &ProcessDeployment, job: &str) -> Manifest {
     package.unwrap().manifest
 }
 
-/// Creates a job, and returns its id, its trees, and the note about exact trees.
-fn create(world: &ProcessDeployment, arguments: &str) -> (String, BoostSpec, Option<String>) {
+/// Creates a job, and returns its id and its trees. The creator must hear of the job's protection.
+fn create(world: &ProcessDeployment, arguments: &str) -> (String, BoostSpec) {
     let output = world.attempt(&format!("job create {arguments}"));
     let (job, said) = (text(&output.stdout).trim().to_owned(), text(&output.stderr));
     assert!(output.status.success(), "{arguments}: {said}");
-    let trees = match fetch_manifest(world, &job).workload.whole() {
+    let manifest = fetch_manifest(world, &job);
+    assert!(said.contains(&manifest.describe_protection()), "{said}");
+    let trees = match manifest.workload.whole() {
         Workload::Boost(trees) => trees.clone(),
         Workload::Tune(tune) => tune.boost.clone().unwrap(),
         other => panic!("{other:?}"),
     };
-    let notes: Vec<&str> = said.lines().filter(|line| line.starts_with(EXACT_NOTE)).collect();
-    assert!(notes.len() < 2, "{said}");
-    (job, trees, notes.first().map(|note| (*note).to_owned()))
+    (job, trees)
+}
+
+fn post(world: &ProcessDeployment, file: &str) -> Value {
+    let text = std::fs::read_to_string(world.path(file)).unwrap();
+    let request: Value = toml::from_str(&text).unwrap();
+    let answer = fetch(&world.aggregator, "POST", "/v1/jobs", &request.to_string());
+    serde_json::from_str(&answer.unwrap()).unwrap()
 }
 
 #[test]
-fn two_authorities_seal_by_default_and_written_settings_win() {
+fn trees_are_private_unless_their_creator_names_another_protection() {
     let (world, _) = start();
     let train = "--train s.toml --parties 3";
-    let (_, sealed, note) = create(&world, train);
+    for arguments in [train, "plain.toml", "new.toml"] {
+        let (job, trees) = create(&world, arguments);
+        assert!(trees.is_private(), "{arguments}");
+        let shown = world.run(&format!("job show {job}"));
+        assert!(shown.contains("private, with epsilon 4: "), "{shown}");
+    }
+    let posted = fetch_manifest(&world, post(&world, "plain.toml")["job"].as_str().unwrap());
+    assert!(posted.workload.has_private_trees());
+
+    let sealed = create(&world, &format!("{train} --sealed")).1;
     let defaults =
         BoostSpec { pair_bits: sealed.pair_bits, ..sealed.clone().with_sealed_defaults() };
-    assert_eq!((&sealed, note), (&defaults, None));
-    let flags = create(&world, &format!("{train} --rounds 100 --colsample 0.5")).1;
+    assert_eq!(sealed, defaults);
+    let flags = create(&world, &format!("{train} --sealed --rounds 100 --colsample 0.5")).1;
     assert_eq!(flags, BoostSpec { trees: 100, column_share: 0.5, ..sealed.clone() });
-    let deep = BoostSpec { depth: 6, ..sealed.clone() };
-    for file in ["plain.toml", "new.toml", "sealed.toml"] {
-        let (_, trees, note) = create(&world, file);
-        assert_eq!((&trees, note), (&deep, None));
+    for arguments in ["sealed.toml", "plain.toml --sealed"] {
+        assert_eq!(create(&world, arguments).1, BoostSpec { depth: 6, ..sealed.clone() });
     }
 
-    let (_, exact, note) = create(&world, &format!("{train} --exact"));
+    let (job, exact) = create(&world, &format!("{train} --exact"));
     assert_eq!((exact.edition, exact.trees, exact.depth, exact.l2), (3, 100, 6, 10.0));
-    assert!(note.unwrap().ends_with("to get sealed trees, remove --exact or sealed = false"));
+    let page = fetch(&world.aggregator, "GET", &format!("/console/jobs/{job}"), "").unwrap();
+    assert!(page.contains("exact: results can show single rows"), "{page}");
     let error = world.fail("job create old.toml");
     assert!(error.contains("reads only format 2"), "{error}");
-    let (job, trees, _) = create(&world, "sealed.toml --exact");
-    assert_eq!(trees, exact);
-    let page = fetch(&world.aggregator, "GET", &format!("/console/jobs/{job}"), "").unwrap();
-    assert!(page.contains("This job trains exact trees"), "{page}");
-
-    let mut request: Value =
-        toml::from_str(&std::fs::read_to_string(world.path("new.toml")).unwrap()).unwrap();
-    let post = |request: &Value| -> Value {
-        let answer = fetch(&world.aggregator, "POST", "/v1/jobs", &request.to_string());
-        serde_json::from_str(&answer.unwrap()).unwrap()
-    };
-    let manifest = fetch_manifest(&world, post(&request)["job"].as_str().unwrap());
-    assert_eq!(manifest.workload, Workload::Boost(deep));
-    request["format"] = json!(3);
-    assert_eq!(post(&request)["code"], "BAD_MANIFEST");
-}
-
-fn assert_trees_stay_exact(world: &ProcessDeployment) {
-    let error = world.fail("job create sealed.toml");
-    assert!(error.contains(&format!("cannot seal the trees; {SERVICES_REMEDY}")), "{error}");
-    let request: Value =
-        toml::from_str(&std::fs::read_to_string(world.path("sealed.toml")).unwrap()).unwrap();
-    let answer = fetch(&world.aggregator, "POST", "/v1/jobs", &request.to_string()).unwrap();
-    assert!(answer.contains(SERVICES_REMEDY), "{answer}");
 }
 
 #[test]
-fn one_authority_gives_exact_trees_and_a_note() {
+fn a_setting_that_private_trees_lack_fails_and_names_the_protection_that_works() {
+    let (world, _) = start();
+    let train = "--train s.toml --parties 3";
+    for (flags, remedy, weaker) in [
+        ("--monotone age=1", "remove the monotone", "--sealed"),
+        ("--early-stopping", "remove early stopping", "--sealed"),
+        ("--quorum 2", "set quorum", "--shared-noise"),
+    ] {
+        let error = world.fail(&format!("job create {train} {flags}"));
+        assert_says(&error, &[remedy, &format!("need {weaker}, with which")]);
+    }
+    create(&world, &format!("{train} --monotone age=1 --early-stopping --sealed"));
+    let error = world.fail("job create --stats s.toml --parties 3");
+    assert_says(&error, &["cannot be private", "--exact, with which results can show single rows"]);
+}
+
+#[test]
+fn one_authority_gives_no_trees_unless_they_are_named_exact() {
     let world = ProcessDeployment::start();
     prepare(&world);
-    assert_trees_stay_exact(&world);
-    let (_, trees, note) = create(&world, "--train s.toml --parties 3");
-    assert_eq!((trees.edition, trees.trees, trees.l2), (3, 100, 10.0));
-    assert!(note.as_ref().unwrap().contains(SERVICES_REMEDY));
-    let (_, of_file, again) = create(&world, "new.toml");
-    assert_eq!((of_file, again), (trees, note));
+    for arguments in ["--train s.toml --parties 3", "plain.toml", "sealed.toml"] {
+        let error = world.fail(&format!("job create {arguments}"));
+        assert_says(&error, &[SERVICES_REMEDY, "--exact, with which"]);
+    }
+    for file in ["plain.toml", "sealed.toml"] {
+        assert_says(&post(&world, file).to_string(), &[SERVICES_REMEDY]);
+    }
+    assert_eq!(world.run("job list --json").trim(), "[]");
+    assert_eq!(create(&world, "plain.toml --exact").1.edition, 3);
+    let job = world.run("job create --train s.toml --parties 3 --model logistic");
+    assert_eq!(world.status(job.trim())["protection"], json!("private"));
 }
 
 #[test]
@@ -142,15 +155,17 @@ fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
         serde_json::from_str(&result).unwrap()
     };
     let train = "--train s.toml --parties 4 --validation-fraction 0.2 --rounds 3";
-    let (job, trees, _) = create(&world, train);
+    let (job, trees) = create(&world, &format!("{train} --sealed"));
     assert_eq!(run(&job)["row_limit"]["cut"], "no");
     let watched = world.run(&format!("job watch {job}"));
     assert!(watched.contains("held-out rows") && !watched.contains("stopped"), "{watched}");
 
-    let error = world.fail(&format!("job create --from {job}.json --exact"));
-    assert!(error.contains("the model has sealed trees"), "{error}");
-    let (next, continued, note) = create(&world, &format!("--from {job}.json --rounds 2"));
-    assert_eq!((continued, note), (BoostSpec { trees: 5, ..trees.clone() }, None));
+    for flag in ["", "--exact"] {
+        let error = world.fail(&format!("job create --from {job}.json {flag}"));
+        assert!(error.contains("the model has sealed trees"), "{error}");
+    }
+    let (next, continued) = create(&world, &format!("--from {job}.json --sealed --rounds 2"));
+    assert_eq!(continued, BoostSpec { trees: 5, ..trees.clone() });
     assert_eq!(run(&next)["row_limit"]["cut"], "no");
 
     world.run(&format!("job unlearn {job} --party bank-3 --retrain exact --out again.toml"));
@@ -159,13 +174,14 @@ fn jobs_that_follow_a_sealed_model_or_a_tuning_are_sealed() {
     assert_eq!(BoostSpec { pair_bits: trees.pair_bits, ..again }, trees);
     let single = ProcessDeployment::start();
     prepare(&single);
-    for (flag, file) in [("--from", format!("{job}.json")), ("", "again.toml".to_owned())] {
+    for (flag, file) in [("--sealed --from", format!("{job}.json")), ("", "again.toml".to_owned())]
+    {
         let error = single.fail(&format!("job create {flag} {}", world.path(&file).display()));
         assert!(error.contains(SERVICES_REMEDY), "{error}");
     }
 
-    let (tuning, tuned, note) = create(&world, &format!("{train} --tune"));
-    assert_eq!((tuned.is_sealed(), tuned.bins, note), (false, 64, None));
+    let (tuning, tuned) = create(&world, &format!("{train} --tune --exact"));
+    assert_eq!((tuned.is_sealed(), tuned.bins), (false, 64));
     run(&tuning);
     world.run(&format!("job result {tuning} --next best.toml"));
     let best = create(&world, "best.toml").1;
