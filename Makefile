@@ -40,15 +40,15 @@ TEST := $(CARGO) test --workspace --locked --no-fail-fast
 export CARGO_INCREMENTAL ?= 0
 
 .PHONY: help setup demo test test-rest test-all lint weekly-checks soak fuzz tfhe-example bench bench-peers papers recipes \
-	docs python programs deb image release clean
+	fmt docs python programs deb image release clean
 
 help:
-	@echo "make demo    five banks train boosted trees through key authorities and an aggregator"
+	@echo "make demo    three banks train private rules through key authorities and an aggregator"
 	@echo "             (DEMO_ARGS='--model logistic --no-faults' sets the options)"
 	@echo "make test    the first tier: most unit tests, and each protocol through real services"
 	@echo "make test-rest   the second tier: more services and commands, released stores, deployments, Python"
 	@echo "make test-all    both tiers, the lints, the dearest tests, long sweeps, Spark, PyTorch and tfhe"
-	@echo "make lint    layers, licences, format and lints"
+	@echo "make lint    layers, licences, format and lints (make fmt formats all Rust files)"
 	@echo "make papers  the experiments of the four papers, as tables and charts (MNIST=FOLDER uses the full digits)"
 	@echo "make docs    the manual as a site with search; prints its first page"
 	@echo "make python  the wheel of the package quorate-client"
@@ -64,7 +64,7 @@ setup:
 # the same fold, and check_demo.py compares.
 demo: setup
 	@echo "Compiling the services: some minutes the first time, seconds after that."
-	@echo "Then five banks train a model together, and a script checks it: half a minute."
+	@echo "Then three banks train private rules together, and the model is checked: about a minute."
 	$(CARGO) build --locked $(DEMO_BUILD)
 	$(BUILT)/quorate demo --check $(DEMO_ARGS)
 	$(PYTHON) scripts/check_demo.py --out demo-out
@@ -96,14 +96,22 @@ test-all: test test-rest lint weekly-checks
 	@$(TIERS) weekly
 	@$(STEP) --report
 
+# `cargo fmt` does not find the modules that the list of workloads declares.
+define FORMAT
+$(CARGO) fmt --all $(1)
+for other in benches/bound lab/example tests/fuzz tfhe; do $(CARGO) fmt --manifest-path $$other/Cargo.toml $(1) || exit; done
+rustfmt $(1) protocols/src/workload/*.rs models/src/learn/*.rs
+endef
+
+fmt:
+	@scripts/setup.sh rustfmt
+	$(FORMAT)
+
 # clippy has compiled the full build, so cargo only repeats its warnings.
 lint: export CARGO_BUILD_WARNINGS := deny
 lint:
 	@scripts/setup.sh rustfmt clippy
-	$(CARGO) fmt --all --check
-	for other in benches/bound lab/example tests/fuzz tfhe; do $(CARGO) fmt --manifest-path $$other/Cargo.toml --check; done
-# `cargo fmt` does not find the modules that the list of workloads declares.
-	rustfmt --check protocols/src/workload/*.rs models/src/learn/*.rs
+	$(call FORMAT,--check)
 	@$(STEP) "lints of xtask" $(CARGO) clippy --locked -p xtask --all-targets
 	@$(STEP) "tests of xtask" $(CARGO) test --locked -p xtask --bin xtask
 	$(CARGO) xtask names >/dev/null

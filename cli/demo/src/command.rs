@@ -1,9 +1,10 @@
-//! `quorate demo`: a whole deployment on this machine that trains one model on credit data.
+//! `quorate demo`: a whole deployment on this machine that trains one model.
 
 use std::path::PathBuf;
 use std::pin::Pin;
 
 use anyhow::bail;
+use quorate_protocols::job::Protection;
 use quorate_protocols::workload::{VerticalModel, VerticalTrees};
 
 use crate::table_args::TableArgs;
@@ -30,7 +31,7 @@ enum AnyModel {
     Logistic,
     /// A neural network with one hidden layer, by federated averaging (hybrid-alpha).
     Mlp,
-    /// Gradient-boosted trees: sealed with the scheme pad (hybrid-alpha), or drawn by each party on its own columns (fedv).
+    /// Gradient-boosted trees: private rules (hybrid-alpha), or drawn by each party on its own columns (fedv).
     Boost,
     /// An ID3 decision tree from noisy counts (threshold).
     Id3,
@@ -56,10 +57,16 @@ pub struct DemoArgs {
     /// Model to train. The default is logistic, or id3 with protocol threshold.
     #[arg(long, value_enum)]
     model: Option<AnyModel>,
-    /// Data set: a CSV file (optionally gzipped), credit_portfolio (generated from --seed), or a bundled data set. The
+    /// Sealed trees instead of private rules, with which a member who invents rows can rebuild frauds (hybrid-alpha).
+    #[arg(long, conflicts_with = "exact")]
+    sealed: bool,
+    /// Trees without noise, whose results can show single rows. The models logistic and mlp are always exact (hybrid-alpha).
+    #[arg(long)]
+    exact: bool,
+    /// Data set: a CSV file (optionally gzipped), credit_portfolio or invented_banks (generated from --seed), or a bundled data set. The
     /// bundled ones are adult, credit_default, ionosphere, landsat, mnist7, nursery and tricky. The demo looks for them
     /// in QUORATE_DATA, or else in a folder `data` in or above the current folder, or next to the program. The default
-    /// is credit_default; with protocol threshold it is nursery, or mnist7 for nn. If the default is missing, the demo
+    /// is credit_default; for private rules it is invented_banks, and with protocol threshold nursery, or mnist7 for nn. If the default is missing, the demo
     /// uses credit_portfolio.
     #[arg(long, value_name = "NAME|FILE")]
     data: Option<String>,
@@ -75,7 +82,7 @@ pub struct DemoArgs {
     /// depends on the model.
     #[arg(long)]
     scheme: Option<String>,
-    /// Number of parties. The default is 5, or 10 with protocol threshold. Protocol fedv splits the columns evenly
+    /// Number of parties. The default is 5, or 3 for invented_banks, or 10 with protocol threshold. Protocol fedv splits the columns evenly
     /// among them; by default it uses the data set's own split, or else 3 parties.
     #[arg(long)]
     parties: Option<usize>,
@@ -107,7 +114,7 @@ pub struct DemoArgs {
     #[arg(long)]
     strict: bool,
     /// Number of training rounds, not counting the round for means and variances. The default is 15, or 40 with fewer
-    /// than 2000 rows. For a decision tree it is the depth, and for boosting the number of trees (default 12).
+    /// than 2000 rows. For a decision tree it is the depth, and for boosting the number of rules (default 90) or trees (default 12).
     #[arg(long)]
     rounds: Option<u32>,
     /// Seed for the initial weights, all shuffles and generated data. It also seeds the noise of the real run
@@ -120,7 +127,7 @@ pub struct DemoArgs {
     /// A run without injected faults, in which no process is killed (hybrid-alpha, fedv, pv4fad).
     #[arg(long)]
     no_faults: bool,
-    /// Bit-for-bit comparison with a plaintext reference that a separate process trains (hybrid-alpha; threshold and
+    /// Bit-for-bit comparison with the same training in plaintext (hybrid-alpha; threshold and
     /// fedv always compare).
     #[arg(long)]
     check: bool,
@@ -171,11 +178,15 @@ fn start(args: DemoArgs) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + Se
 }
 
 async fn dispatch(args: DemoArgs) -> anyhow::Result<()> {
+    let protocol = if args.vertical { Protocol::Fedv } else { args.protocol };
+    if args.attack.is_some() || protocol != Protocol::HybridAlpha {
+        let protections = [("--sealed", args.sealed), ("--exact", args.exact)];
+        refuse(&protections, "remove it, because this demo has only one protection")?;
+    }
     if let Some(attack) = args.attack {
         let run = if args.all_defences { attacks::compare } else { attacks::run };
         return run(&under_attack(args, attack)?);
     }
-    let protocol = if args.vertical { Protocol::Fedv } else { args.protocol };
     match protocol {
         Protocol::Fedv => vertical::run(&over_columns(args)?).await,
         Protocol::HybridAlpha => crate::rounds::run(&hybrid_alpha(args)?).await,
@@ -223,7 +234,7 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<RoundsOptions> {
         ("--seeds", args.seeds.is_some()),
         ("--no-sweep", args.no_sweep),
     ];
-    refuse(&foreign, "add --protocol threshold, whose demo adds noise")?;
+    refuse(&foreign, "add --protocol threshold, whose demo varies the noise")?;
     refuse(&columns_only(&args), "add --vertical")?;
     refuse(&payments_only(&args), "add --protocol pv4fad")?;
     let model = match args.model {
@@ -241,13 +252,20 @@ fn hybrid_alpha(args: DemoArgs) -> anyhow::Result<RoundsOptions> {
             )
         }
     };
+    let protection = match (model, args.sealed, args.exact) {
+        (DemoModel::Boost, true, _) => Protection::Sealed,
+        (DemoModel::Boost, false, false) => Protection::Private,
+        (_, true, _) => bail!("only boosted trees can be sealed; add --model boost"),
+        _ => Protection::Exact,
+    };
     Ok(RoundsOptions {
+        protection,
         data: args.data,
         target: args.target,
         categorical: args.categorical,
         reading: args.table.options(),
         scheme: args.scheme.unwrap_or_else(|| "pad".to_owned()),
-        parties: args.parties.unwrap_or(5),
+        parties: args.parties,
         rounds: args.rounds,
         seed: args.seed,
         model,

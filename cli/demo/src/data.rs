@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
+use quorate_client::internal::invent_tables;
 use quorate_client::learn::data::{Dataset, Hints, Inferred, LeftOut, Table, infer, infer_columns};
 use quorate_client::learn::portfolio;
 use quorate_client::learn::split::{PartySplit, hold_out, share_out};
@@ -14,6 +15,12 @@ use quorate_protocols::workload::{Column, ColumnKind, Schema};
 
 /// The data set of demos that train one model on amounts.
 pub(crate) const CREDIT: &str = "credit_default";
+
+/// The tables of `quorate data banks` as one. Fold 0 is June.
+pub(crate) const INVENTED: &str = "invented_banks";
+
+/// The number of banks in [`INVENTED`].
+const INVENTED_BANKS: usize = 3;
 
 /// With fewer training rows, banks take one step per round.
 pub(crate) const FEW_ROWS: usize = 2000;
@@ -86,6 +93,9 @@ impl InputTable {
         if asked == Some(portfolio::NAME) {
             return Self::generate(seed);
         }
+        if asked.unwrap_or(usual) == INVENTED {
+            return Self::invent(seed);
+        }
         if let Some(path) = locate(asked.unwrap_or(usual))? {
             let table = Table::read_with(&path, reading)?;
             table
@@ -106,6 +116,23 @@ impl InputTable {
         let name = portfolio::NAME.to_owned();
         let table = Table::parse(portfolio::generate(seed, portfolio::ROWS).as_bytes())?;
         Ok(Self { path: PathBuf::from(format!("{name}.csv")), name, seed: Some(seed), table })
+    }
+
+    fn invent(seed: u64) -> anyhow::Result<Self> {
+        let mut lines = Vec::new();
+        // Each bank's May comes before its June.
+        for (at, table) in invent_tables(seed).iter().enumerate() {
+            let (header, rows) = table.text.split_once('\n').context("a table has no header")?;
+            lines.extend((at == 0).then(|| format!("{header},bank,fold")));
+            lines.extend(rows.lines().map(|row| format!("{row},{},{}", at / 2 + 1, 1 - at % 2)));
+        }
+        let (name, table) = (INVENTED.to_owned(), Table::parse(lines.join("\n").as_bytes())?);
+        Ok(Self { path: PathBuf::from(format!("{name}.csv")), name, seed: Some(seed), table })
+    }
+
+    /// Returns the number of banks, if the table names the bank of each row.
+    pub(crate) fn count_banks(&self) -> Option<usize> {
+        (self.name == INVENTED && self.seed.is_some()).then_some(INVENTED_BANKS)
     }
 
     /// Its file as text, whatever bytes the path has.
@@ -276,9 +303,13 @@ impl LearningSource {
     ) -> anyhow::Result<PreparedData> {
         let parties = names.len();
         let (train, test) = hold_out(&self.input.table, fold)?;
-        let shares = share_out(&self.input.table, &train, parties, split).with_context(|| {
-            format!("{} training rows are too few for {parties} parties", train.len())
-        })?;
+        let shares = if self.input.count_banks() == Some(parties) {
+            self.group_by_bank(&train, parties)?
+        } else {
+            share_out(&self.input.table, &train, parties, split).with_context(|| {
+                format!("{} training rows are too few for {parties} parties", train.len())
+            })?
+        };
         let rows = |rows: &[usize]| Dataset::new(&self.input.table, &self.schema, rows);
         let mut banks = Vec::with_capacity(parties);
         for (name, share) in names.into_iter().zip(&shares) {
@@ -296,6 +327,21 @@ impl LearningSource {
             pooled: rows(&train)?,
             test: rows(&test)?,
         })
+    }
+
+    /// Returns the rows of `fold` as a job with this `schema` reads them.
+    pub(crate) fn read_fold(&self, fold: u32, schema: &Schema) -> anyhow::Result<Dataset> {
+        let (_, rows) = hold_out(&self.input.table, fold)?;
+        Ok(Dataset::new(&self.input.table, schema, &rows)?)
+    }
+
+    fn group_by_bank(&self, rows: &[usize], banks: usize) -> anyhow::Result<Vec<Vec<usize>>> {
+        let (table, mut groups) = (&self.input.table, vec![Vec::new(); banks]);
+        let column = table.position("bank")?;
+        for row in rows {
+            groups[table.plain(*row, column).parse::<usize>()? - 1].push(*row);
+        }
+        Ok(groups)
     }
 
     /// The whole table.
@@ -337,6 +383,9 @@ fn hints(input: &InputTable, categorical: &[String]) -> Hints {
         hints.categorical.retain(known);
     } else {
         hints.categorical = categorical.to_vec();
+    }
+    if input.name == INVENTED {
+        hints.ignored.extend(["date", "bank"].map(str::to_owned));
     }
     hints.ignored.retain(known);
     hints
@@ -386,6 +435,7 @@ fn known_target(name: &str) -> Option<&'static str> {
     Some(match name {
         "credit_default" => "default",
         portfolio::NAME => portfolio::TARGET,
+        INVENTED => "fraud",
         "ionosphere" => "good",
         "tricky" => "repaid in full?",
         "adult" => "income_gt_50k",

@@ -53,14 +53,54 @@ fn a_demo_on_awkward_data_survives_its_faults_and_equals_training_in_the_clear()
 }
 
 #[test]
-fn the_demos_sealed_trees_survive_its_faults_and_equal_training_in_the_clear() {
+fn the_demos_private_rules_beat_each_bank_and_equal_training_in_the_clear() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
-    let flags = "demo --check --model boost --data credit_default --parties 3 --rounds 4 --out";
+    let flags = "demo --check --model boost --rounds 30 --out";
     let done = quorate(&flags.split(' ').chain(out.to_str()).collect::<Vec<_>>());
     let printed = text(&done.stdout);
     assert!(done.status.success(), "{printed}\n{}", text(&done.stderr));
-    assert!(printed.contains("the trees are sealed") && printed.contains("is killed"), "{printed}");
+    for words in ["made to show a gain", "is private, with epsilon 4", "is killed", "rule 30"] {
+        assert!(printed.contains(words), "{words}: {printed}");
+    }
+    let summary = read(&out.join("demo.json"));
+    assert_eq!(summary["model_hash"], summary["plain_model_hash"]);
+    let own_aucs = summary["own_aucs"].as_object().unwrap();
+    let joint = summary["metric"].as_f64().unwrap();
+    let beaten = own_aucs.values().filter(|own| own.as_f64().unwrap() + 0.03 < joint);
+    assert_eq!(beaten.count(), 3, "{printed}");
+}
+
+#[test]
+fn the_demos_exact_trees_need_their_name() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().join("out");
+    let demo = |flags: &str| {
+        let all = format!(
+            "demo --check --no-faults --model boost --data tricky --parties 3 --rounds 2 {flags} --out"
+        );
+        quorate(&all.split(' ').chain(out.to_str()).collect::<Vec<_>>())
+    };
+    let said = text(&demo("--scheme ddh-mcfe").stderr);
+    assert!(said.contains("--exact, with which results can show single rows"), "{said}");
+    let done = demo("--exact");
+    let printed = text(&done.stdout);
+    assert!(
+        done.status.success() && printed.contains("the job is exact"),
+        "{printed}\n{}",
+        text(&done.stderr)
+    );
+}
+
+#[test]
+fn the_demos_sealed_trees_survive_its_faults_and_equal_training_in_the_clear() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().join("out");
+    let flags = "demo --check --model boost --sealed --parties 3 --rounds 4 --out";
+    let done = quorate(&flags.split(' ').chain(out.to_str()).collect::<Vec<_>>());
+    let printed = text(&done.stdout);
+    assert!(done.status.success(), "{printed}\n{}", text(&done.stderr));
+    assert!(printed.contains("the job is sealed") && printed.contains("is killed"), "{printed}");
     let summary = read(&out.join("demo.json"));
     assert_eq!(summary["model_hash"], summary["plain_model_hash"]);
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();
@@ -472,7 +512,9 @@ fn options_of_the_protocols_are_told_apart() {
     let alone: &[&str] = &[];
     let vertical = ["--vertical"];
     let payments = ["--protocol", "pv4fad"];
-    let cases: [(&[&str], &[&str], &str); 26] = [
+    let cases: [(&[&str], &[&str], &str); 28] = [
+        (alone, &["--sealed"], "add --model boost"),
+        (&vertical, &["--exact"], "only one protection"),
         (&payments, &["--banks", "2"], "--banks must be at least 3"),
         (&payments, &["--parties", "4"], "use --banks"),
         (&payments, &["--data", "x.csv"], "generates its payments"),

@@ -53,7 +53,7 @@ pub struct DemoReport {
     pub pooled_metric: f64,
     /// SHA-256 of the final model, in hexadecimal.
     pub model_hash: String,
-    /// The same for the separate process that trained without encryption, if it ran.
+    /// The same for the training without encryption, if it ran.
     pub plain_model_hash: Option<String>,
     /// The faults that were injected, one sentence each.
     pub faults: Vec<String>,

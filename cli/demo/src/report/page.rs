@@ -72,7 +72,7 @@ fn summary(report: &DemoReport) -> String {
         false => format!("<code>{model}</code> differs from"),
     };
     let sentence = format!(
-        "The final model {finding} the one trained by a separate process without encryption: <code>{}</code>",
+        "The final model {finding} the one trained again without encryption: <code>{}</code>",
         Escaped(plain)
     );
     summarize(figures, &verdict(is_equal, &sentence))

@@ -73,11 +73,9 @@ impl TreeFigures {
             .markup("share of the contributions on held-out rows", |(_, share)| {
                 format!("<meter value=\"{share:.4}\"></meter> {:.1} %", 100.0 * share)
             });
-        let mut figures = vec![
-            figure(|f| calibration.draw(f)),
-            figure(|f| noise.draw(f)),
-            figure(|f| write!(f, "<h3>Importance</h3>{importance}")),
-        ];
+        let mut figures = vec![figure(|f| calibration.draw(f))];
+        figures.extend((!self.noise.is_empty()).then(|| figure(|f| noise.draw(f))));
+        figures.push(figure(|f| write!(f, "<h3>Importance</h3>{importance}")));
         if !self.own_aucs.is_empty() {
             let table = HtmlTable::new(&self.own_aucs)
                 .heading("bank", |(bank, _)| bank)

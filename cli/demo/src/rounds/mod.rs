@@ -1,4 +1,4 @@
-//! `quorate demo`: a whole deployment on this machine that trains one model on credit data, under
+//! `quorate demo`: a whole deployment on this machine that trains one model under
 //! faults, and is checked against training in the clear.
 
 mod noise;
@@ -6,6 +6,7 @@ pub mod plain;
 mod record;
 pub(crate) mod verdict;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -13,17 +14,18 @@ use anyhow::{Context, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::launcher::value_noise::{SealedCourse, ValueNoise};
 use quorate_client::learn::LearnError;
-use quorate_client::learn::data::Dataset;
+use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::metrics::{Metrics, judge};
 use quorate_client::learn::plaintext_reference::{ValueSource, alone, replay_sealed_with};
 use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::table::ReadOptions;
+use quorate_protocols::job::Protection;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
 
-use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource, PreparedData};
+use crate::data::{CREDIT, FEW_ROWS, INVENTED, InputTable, LearningSource, PreparedData};
 use crate::faults::FaultSchedule;
 use crate::fleet::{COLLUDERS, K_MIN};
 use crate::harness::{DemoHarness, start_parties};
@@ -62,7 +64,7 @@ impl DemoModel {
 /// What the demo does.
 #[derive(Clone, Debug)]
 pub struct RoundsOptions {
-    /// Data set: a name or a CSV file; credit data by default.
+    /// Data set: a name or a CSV file. The default is invented payments for private rules, and otherwise credit data.
     pub data: Option<String>,
     /// Column to predict; known for the named sets.
     pub target: Option<String>,
@@ -72,19 +74,21 @@ pub struct RoundsOptions {
     pub reading: ReadOptions,
     /// Name of a served scheme.
     pub scheme: String,
-    /// Banks; at least 3.
-    pub parties: usize,
+    /// Banks; at least 3. The default depends on the data.
+    pub parties: Option<usize>,
     /// Rounds of weights, or trees.
     pub rounds: Option<u32>,
     /// Seed of the initial weights and of every shuffle, and of generated data.
     pub seed: u64,
     /// Model.
     pub model: DemoModel,
+    /// The job's protection: private, sealed or exact.
+    pub protection: Protection,
     /// Fold that is held out.
     pub fold: u32,
     /// Whether processes are killed on the way.
     pub faults: bool,
-    /// Whether a separate process trains in the clear and the models are compared.
+    /// Whether the training is repeated in the clear and the models are compared.
     pub check: bool,
     /// Where to copy `demo.json`.
     pub json: Option<PathBuf>,
@@ -105,30 +109,39 @@ pub async fn run(options: &RoundsOptions) -> anyhow::Result<()> {
 async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let floor = (K_MIN + COLLUDERS) as usize;
     ensure!(
-        options.parties >= floor,
+        options.parties.is_none_or(|parties| parties >= floor),
         "--parties must be at least {floor}: decrypting a sum requires {K_MIN} honest contributors in addition to \
          {COLLUDERS} colluder"
     );
-    let input = InputTable::find(options.data.as_deref(), CREDIT, options.seed, &options.reading)?;
+    let is_private = options.protection == Protection::Private;
+    let usual = if is_private { INVENTED } else { CREDIT };
+    let input = InputTable::find(options.data.as_deref(), usual, options.seed, &options.reading)?;
+    let is_invented = input.count_banks().is_some();
+    let parties = options.parties.or_else(|| input.count_banks()).unwrap_or(5);
     let mut source = LearningSource::of(input, options.target.as_deref(), &options.categorical)?;
     let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
     let out = harness.out.clone();
     source.settle(&out)?;
-    let prepared = source.prepare(options.fold, options.parties, &out)?;
+    let mut prepared = source.prepare(options.fold, parties, &out)?;
     let workload = training(options, &prepared);
 
+    let held_out = prepared.test.clone();
     let start_reference = |workload: &Workload, joint: Option<(ModelState, ValueNoise)>| {
         let (workload, train) = (workload.clone(), prepared.pooled.clone());
-        let test = prepared.test.clone();
+        let test = held_out.clone();
         tokio::task::spawn_blocking(move || reference(&workload, joint.as_ref(), train, &test))
     };
-    // The reference of sealed trees waits for their bins and their noise.
-    let pooled = (!workload.is_sealed()).then(|| start_reference(&workload, None));
+    // Without partners, a bank would add no noise. The reference of sealed trees waits for their bins and their noise.
+    let compared = match is_private {
+        true => Workload::Boost(BoostSpec::default_for(prepared.schema.clone())),
+        false => workload.clone(),
+    };
+    let pooled = (!compared.is_sealed()).then(|| start_reference(&compared, None));
     let noise = {
         let banks =
             prepared.banks.iter().map(|bank| Ok((Name::new(&bank.name)?, bank.rows.clone())));
         let banks = banks.collect::<Result<Vec<_>, Rejection>>()?;
-        let (workload, pooled) = (workload.clone(), prepared.pooled.clone());
+        let (workload, pooled) = (compared, prepared.pooled.clone());
         let test = prepared.test.clone();
         tokio::task::spawn_blocking(move || {
             let Workload::Boost(spec) = &workload else { return Ok((Vec::new(), Vec::new())) };
@@ -137,6 +150,9 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
                     .auc)
             };
             let own_aucs = banks.iter().map(auc).collect::<Result<Vec<_>, LearnError>>()?;
+            if is_private {
+                return Ok((Vec::new(), own_aucs));
+            }
             let curves = noise::curves(spec, (&banks, own_aucs.clone()), &pooled, &test)?;
             Ok::<_, LearnError>((curves, own_aucs))
         })
@@ -145,10 +161,8 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     if options.faults {
         faults = match &workload {
             // None can be spared.
-            Workload::Boost(_) => {
-                FaultSchedule::restarts(options.parties - 1, 0, workload.rounds())
-            }
-            _ => FaultSchedule::plan(options.parties, floor, workload.rounds() - 1),
+            Workload::Boost(_) => FaultSchedule::restarts(parties - 1, 0, workload.rounds()),
+            _ => FaultSchedule::plan(parties, floor, workload.rounds() - 1),
         };
     }
     println!(
@@ -157,16 +171,21 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
         source.target,
         prepared.schema.columns.len(),
         prepared.pooled.rows,
-        options.parties,
+        parties,
         prepared.test.rows
     );
-    if workload.is_sealed() {
-        println!("the trees are sealed, so no histogram is opened");
-    } else if options.model == DemoModel::Boost {
-        println!("the trees are exact, so their sums reveal rare rows; --scheme pad seals them");
+    if is_invented {
+        println!(
+            "these payments are made to show a gain: the banks train on May, and in June meet each other's frauds"
+        );
     }
     let spec = job_spec(options, &source, &prepared, workload);
     let (mut fleet, mut followed) = harness.create_job(&out, &spec).await?;
+    if let Some(schema) = followed.manifest().workload.schema().filter(|_| is_private) {
+        // A job of private rules widens the ranges.
+        prepared.test = source.read_fold(options.fold, schema)?;
+    }
+    println!("the job is {}", followed.manifest().describe_protection());
     for bank in &prepared.banks {
         fleet.add_bank::<&str>(&bank.name, &bank.file, followed.id(), &[])?;
     }
@@ -175,18 +194,24 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let mut course = RoundsProgress::new(&prepared);
     watch(&mut fleet, &mut faults, &mut followed, &mut course, STALL).await?;
     let frozen = followed.frozen().await?;
-    let mut value_noise = Vec::new();
+    let (mut value_noise, mut replayed) = (Vec::new(), None);
     if followed.manifest().is_sealed() {
         let rounds = SealedCourse::fetch(&fleet.reach_aggregator()?.into(), followed.id()).await?;
         fleet.aggregator.kill();
         fleet.authorities.clear();
         let stores =
             ["aggregator", "authority-a", "authority-b"].map(|role| out.join(role).join("store"));
-        value_noise = rounds.read_noise(stores).await?;
-        // A million numbers, which nobody reads by eye.
-        let file = out.join(plain::NOISE_FILE);
-        std::fs::write(&file, serde_json::to_vec(&value_noise)?)
-            .with_context(|| format!("cannot write {}", file.display()))?;
+        if !is_private {
+            value_noise = rounds.read_noise(stores).await?;
+            // A million numbers, which nobody reads by eye.
+            let file = out.join(plain::NOISE_FILE);
+            std::fs::write(&file, serde_json::to_vec(&value_noise)?)
+                .with_context(|| format!("cannot write {}", file.display()))?;
+        } else if options.check {
+            println!("training again in plaintext");
+            let tables = read_tables(&prepared, &followed.manifest().workload)?;
+            replayed = Some(rounds.replay(stores, &tables).await?);
+        }
     }
     drop(fleet);
 
@@ -199,11 +224,27 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     let (noise, own_aucs) = noise.await.context("the noise simulation was interrupted")??;
     let mut verdict = Verdict::new(&prepared, &followed, course, (pooled, own_aucs))?;
     verdict.write_model(&out, &frozen)?;
-    if options.check {
+    if let Some(plain) = &replayed {
+        verdict.compare_with(plain);
+    } else if options.check {
         verdict.compare(&harness.program, &out).await?;
     }
     verdict.write_report(options, &source, (&out, noise), harness.elapsed())?;
     harness.finish(|out| verdict.judge(options, out))
+}
+
+/// Reads each bank's file as its party does.
+fn read_tables(
+    prepared: &PreparedData,
+    workload: &Workload,
+) -> anyhow::Result<BTreeMap<String, Dataset>> {
+    let mut tables = BTreeMap::new();
+    for bank in &prepared.banks {
+        let table = Table::read(&bank.file)?;
+        let rows = Vec::from_iter(0..table.rows());
+        tables.insert(bank.name.clone(), Dataset::of_job(&table, workload, &rows)?.0);
+    }
+    Ok(tables)
 }
 
 /// The workload: defaults that suit the size of the data.
@@ -213,7 +254,20 @@ fn training(options: &RoundsOptions, prepared: &PreparedData) -> Workload {
     let model = match options.model {
         DemoModel::Boost => {
             let spec = BoostSpec::default_for(prepared.schema.clone());
-            let spec = if options.scheme == "pad" { spec.with_sealed_defaults() } else { spec };
+            let spec = match options.protection {
+                Protection::Private => {
+                    let rules = spec.with_rule_defaults();
+                    let trees = options.rounds.unwrap_or(rules.trees);
+                    return Workload::Boost(BoostSpec {
+                        trees,
+                        max_rows,
+                        seed: options.seed,
+                        ..rules
+                    });
+                }
+                Protection::Sealed => spec.with_sealed_defaults(),
+                _ => spec,
+            };
             return Workload::Boost(BoostSpec {
                 trees: options.rounds.unwrap_or(12),
                 depth: 4,
@@ -286,7 +340,6 @@ fn job_spec(
     let parties = u32::try_from(prepared.banks.len()).unwrap_or(u32::MAX);
     let title: String = format!("demo on {}", source.input.name).chars().take(60).collect();
     let of_all = matches!(workload, Workload::Boost(_));
-    let is_sealed = workload.is_sealed();
     let colluders = if of_all { count_tree_colluders(parties) } else { COLLUDERS };
     JobSpec {
         scheme: options.scheme.clone(),
@@ -297,8 +350,8 @@ fn job_spec(
         round_timeout_seconds: 60.0 + 2.0 * straggler_grace_seconds,
         key_seconds: 120.0,
         max_attempts: 8,
-        sealed: is_sealed.then_some(true),
-        exact: (!is_sealed).then_some(true),
+        sealed: (options.protection == Protection::Sealed).then_some(true),
+        exact: (options.protection == Protection::Exact).then_some(true),
         ..JobSpec::of_workload(&title, parties, workload)
     }
 }

@@ -6,6 +6,7 @@ use quorate_client::api::{JobStatus, RoundReport};
 use quorate_client::learn::metrics::{Metrics, judge};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::messages::RoundOpen;
+use quorate_protocols::sealed::PrivateStep;
 use quorate_protocols::workload::{BoostStep, Purpose, Workload};
 
 use crate::data::PreparedData;
@@ -128,6 +129,14 @@ fn summed(workload: &Workload, round: u32) -> (String, bool) {
         let scored = workload.purpose(round) == Some(Purpose::Train);
         return (if scored { "weights" } else { "moments" }.to_owned(), scored);
     };
+    if spec.has_rules() {
+        // Each of the last rounds completes one rule.
+        return match (round + 1 + spec.trees).saturating_sub(workload.rounds()) {
+            0 if spec.find_private_step(round) == PrivateStep::Counts => ("bins".to_owned(), false),
+            0 => ("splits".to_owned(), false),
+            rule => (format!("rule {rule}"), true),
+        };
+    }
     match spec.step(round) {
         (BoostStep::Level(level), tree) => (format!("tree {}", tree + 1), level + 1 == spec.depth),
         _ => ("sketch".to_owned(), false),

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use quorate_client::api::FrozenRound;
 use quorate_client::internal::rank_columns;
 use quorate_client::learn::boost::to_xgboost;
 use quorate_client::learn::metrics::Metrics;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
 use quorate_client::learn::pooled::export_model_json;
+use quorate_protocols::job::Protection;
+use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::Workload;
 use serde_json::json;
 
@@ -70,7 +72,7 @@ impl<'a> Verdict<'a> {
         })
     }
 
-    /// Writes `model.json`, `frozen.json`, and `plain.json` for `quorate plain`.
+    /// Writes `model.json`, `frozen.json`, and `plain.json` for `quorate plain`, which cannot repeat private rules.
     pub(super) fn write_model(&self, out: &Path, frozen: &[FrozenRound]) -> anyhow::Result<()> {
         let manifest = self.followed.manifest();
         let (state, workload) = (self.followed.state(), &manifest.workload);
@@ -91,6 +93,9 @@ impl<'a> Verdict<'a> {
             })
             .collect();
         write_json(&out.join("frozen.json"), &sets)?;
+        if workload.has_private_trees() {
+            return Ok(());
+        }
         let parties = self.prepared.banks.iter().map(|bank| PlainParty {
             name: bank.name.clone(),
             data: Path::new(&bank.name).join("data.csv"),
@@ -135,6 +140,13 @@ impl<'a> Verdict<'a> {
         Ok(())
     }
 
+    /// Compares with a model that this process has trained in the clear.
+    pub(super) fn compare_with(&mut self, plain: &ModelState) {
+        let manifest = self.followed.manifest();
+        let hash = plain::hash_compared(&manifest.workload, manifest.code, plain);
+        self.plain_model_hash = Some(hex::encode(hash.0));
+    }
+
     /// Writes `report.html` and `demo.json`.
     pub(super) fn write_report(
         &self,
@@ -153,10 +165,11 @@ impl<'a> Verdict<'a> {
             title: "Quorate demo".to_owned(),
             scheme: options.scheme.clone(),
             data: format!(
-                "{}, target {:?}, fold {}",
+                "{}, target {:?}, fold {}, protection {}",
                 source.input.title(),
                 source.target,
-                options.fold
+                options.fold,
+                options.protection
             ),
             parties: parties.collect(),
             rounds: self.course.rows.clone(),
@@ -192,6 +205,7 @@ impl<'a> Verdict<'a> {
             "ignored": source.ignored,
             "scheme": options.scheme,
             "model": options.model.name(),
+            "protection": options.protection,
             "parties": report.parties,
             "faults": self.course.happened,
             "seed": options.seed,
@@ -208,6 +222,7 @@ impl<'a> Verdict<'a> {
     /// When the models differ, or a logistic model scores too far from the pooled one.
     pub(super) fn judge(&self, options: &RoundsOptions, out: &Path) -> anyhow::Result<()> {
         let (name, difference) = (self.metric_name, self.metric - self.pooled_metric);
+        let is_private = options.protection == Protection::Private;
         println!(
             "\n{name} on {} held-out rows: federated {:.4}, pooled {:.4}, difference {difference:+.4}",
             self.prepared.test.rows, self.metric, self.pooled_metric
@@ -215,19 +230,32 @@ impl<'a> Verdict<'a> {
         for (bank, auc) in &self.own_aucs {
             println!("  {bank} alone {auc:.4}, gain by joining {:+.4}", self.metric - auc);
         }
+        if is_private {
+            println!("the pooled model and each bank's own are trees without noise");
+        }
         println!("model hash  {}  federated, encrypted", self.model_hash);
         if let Some(plain) = &self.plain_model_hash {
-            println!("model hash  {plain}  separate process, plaintext");
+            let how = match is_private {
+                true => "plaintext, with the noise that follows from the servers' keys",
+                false => "separate process, plaintext",
+            };
+            println!("model hash  {plain}  {how}");
         }
         println!("report: {}", out.join("report.html").display());
         if self.plain_model_hash.as_ref().is_some_and(|plain| *plain != self.model_hash) {
+            ensure!(
+                !is_private,
+                "the models differ: run the demo again with --keep, and read the servers' logs in {}",
+                out.display()
+            );
             bail!(
                 "the models differ: run `quorate plain --config {}` again and compare the sets in \
                  frozen.json with the aggregator's log",
                 out.join("plain.json").display()
             );
         }
-        if options.model != DemoModel::Mlp {
+        // Private rules are another kind of model than the pooled trees.
+        if options.model != DemoModel::Mlp && !is_private {
             let allowed = self.allowed();
             // NaN is not close.
             let close = difference.abs() <= allowed;
