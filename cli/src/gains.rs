@@ -86,6 +86,23 @@ impl Gains {
         Vec::from_iter(parts.into_iter().filter_map(list)).join("; ")
     }
 
+    /// Returns which model a bank should score with, given the `file` of the joint one.
+    pub(crate) fn recommend(&self, file: &str) -> Option<String> {
+        let all = self.all?;
+        let adapted = self.adapted.as_ref().and_then(|gains| gains.all);
+        let adapted = adapted.filter(|own| !own.loses() && own.compared[1] > all.compared[1]);
+        Some(match (adapted, all.loses()) {
+            (Some(_), _) => format!(
+                "Each bank should score with its adapted model, which did best here: `quorate model adapt {file} TABLE` writes it."
+            ),
+            (None, true) => {
+                "Each bank should keep its own model, because the joint one did no better here."
+                    .to_owned()
+            }
+            (None, false) => format!("Score with the joint model, {file}, which did best here."),
+        })
+    }
+
     /// Returns a warning if the joint model loses to the banks' own on average.
     pub(crate) fn warn_of_loss(&self) -> Option<String> {
         let all = self.all.filter(|all| all.loses())?;
@@ -95,7 +112,7 @@ impl Gains {
             if all.verdict == Verdict::WithinChance { ", which can be chance" } else { "" };
         Some(format!(
             "the joint model does no better than the model alone: its mean {measure} within the banks is {joint} instead of \
-             {alone}{chance}. Try more rows, another --model, or a higher --epsilon if there is one"
+             {alone}{chance}. Try more rows or another --model; a higher --epsilon helps too, but reveals more about each row"
         ))
     }
 }
@@ -335,6 +352,13 @@ mod tests {
         assert!(
             gains.warn_of_loss().unwrap().contains("0.350 instead of 0.400, which can be chance")
         );
-        assert_eq!(Gains { all: gains.banks[1], ..gains }.warn_of_loss(), None);
+        assert!(gains.recommend("m.json").unwrap().contains("keep its own model"));
+        let mut gains = Gains { all: gains.banks[1], ..gains };
+        assert_eq!(gains.warn_of_loss(), None);
+        for (auc, advice) in [(0.85, "the joint model, m.json"), (0.95, "model adapt m.json")] {
+            let all = gain(600, auc, Verdict::Better);
+            gains.adapted = Some(Box::new(Gains { all, ..Gains::default() }));
+            assert!(gains.recommend("m.json").unwrap().contains(advice));
+        }
     }
 }

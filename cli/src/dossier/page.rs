@@ -4,21 +4,22 @@ use core::fmt::Write as _;
 
 use quorate_pages::{Clean, Escaped, HtmlTable, document};
 
-use super::claims::{Claim, ClaimSupport, Dossier, FigureTable};
+use super::claims::{Claim, ClaimSupport, Dossier, FigureTable, PageOpening};
 use crate::gains::GainTable;
 
 const STYLE: &str = "\
 body{margin:2rem auto;max-width:60rem;padding:0 1rem;font:15px/1.5 system-ui,sans-serif;color:#1c1f23;background:#fff}\
 h1{font-size:1.6rem}h2{font-size:1.15rem;margin:2rem 0 .5rem;border-bottom:1px solid #d9dcdf}h3{font-size:1rem;margin:1rem 0 .3rem}\
 table{border-collapse:collapse;font-size:.9rem;width:100%}th,td{padding:.25rem .6rem .25rem 0;text-align:left;vertical-align:top;\
-border-bottom:1px solid #eceeef;overflow-wrap:anywhere}thead th{color:#5a6169;font-weight:400}tbody th{font-weight:600;width:16rem}\
+border-bottom:1px solid #eceeef}.scroll{overflow-x:auto}.claims :is(th,td),figure tbody th{overflow-wrap:anywhere}\
+.warning{border-left:3px solid #a32626;padding-left:.6rem}thead th{color:#5a6169;font-weight:400}tbody th{font-weight:600;width:16rem}\
 .proved{color:#176b45}.stated{color:#7a5a00}.not-known{color:#a32626}small{color:#5a6169}summary{margin-top:2rem;cursor:pointer;font-weight:600}\
 .plots{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(24rem,100%),1fr));gap:0 2rem}figure{margin:0;break-inside:avoid}\
 .plot{width:100%;height:auto}.grid{stroke:#d9dcdf}.tick{fill:#5a6169;font-size:13px}figure tbody th{font-weight:400;width:50%}\
 .s0{fill:#1f6fb4}.s1{fill:#d9821a}.s2{fill:#1a8f6b}.c0{color:#5a6169}.c1{color:#1f6fb4}.c0.curve{stroke-dasharray:7 5}\
 .curve{fill:none;stroke:currentColor;stroke-width:2}.point,.name{fill:currentColor}meter{width:70%}.key{width:.8em;margin-right:.4em}\
 .legend{list-style:none;display:flex;flex-wrap:wrap;gap:0 1rem;margin:0;padding:0;font-size:.85rem}\
-@media print{body{margin:0;max-width:none;font-size:10pt}tr{break-inside:avoid}h2,h3{break-after:avoid}}";
+@media print{body{margin:0;max-width:none;font-size:10pt}td{overflow-wrap:anywhere}tr{break-inside:avoid}h2,h3{break-after:avoid}}";
 
 /// The width up to which a column of plain text is padded.
 const WIDEST: usize = 60;
@@ -35,8 +36,8 @@ const fn mark(standing: ClaimSupport) -> (&'static str, &'static str) {
 pub(super) fn html(dossier: &Dossier) -> String {
     let title = Escaped(&dossier.title);
     let plots = dossier.plots.as_ref().map(ToString::to_string).unwrap_or_default();
-    let opening = dossier.gains.as_ref().map(render_gains).unwrap_or_default();
-    let [fold, unfold] = match dossier.gains {
+    let opening = dossier.opening.as_ref().map(render_opening).unwrap_or_default();
+    let [fold, unfold] = match dossier.opening {
         Some(_) => [
             "<details><summary>Provenance: the settings, data, participants and hashes of this model</summary>",
             "</details>",
@@ -56,11 +57,20 @@ pub(super) fn html(dossier: &Dossier) -> String {
             let claims = HtmlTable::new(&part.claims)
                 .heading("", |claim| &claim.name)
                 .markup("", render_claim);
-            out += &claims.to_string();
+            let _ = write!(out, "<div class=\"claims\">{claims}</div>");
         }
         out.extend(part.tables.iter().map(render_figures));
     }
     document(&dossier.title, &format!("<style>{STYLE}</style>"), &(out + unfold))
+}
+
+fn render_opening(PageOpening { protection, warnings, advice, gains }: &PageOpening) -> String {
+    let mut out = format!("<p>In a deployment, this training is {}.</p>", Escaped(protection));
+    for warning in warnings {
+        let _ = write!(out, "<p class=\"warning\">Warning: {}.</p>", Escaped(warning));
+    }
+    out.extend(advice.iter().map(|advice| format!("<p><b>{}</b></p>", Escaped(advice))));
+    out + &render_gains(gains)
 }
 
 fn render_gains(gains: &GainTable) -> String {

@@ -346,10 +346,15 @@ async fn train(args: &TrainArgs, workspace: &Workspace) -> anyhow::Result<Traini
     let sample = trial.as_ref().map(Trial::gather_sample);
     let contributions =
         sample.map(|rows| rank_columns(&model, covers.as_ref(), &rows)).unwrap_or_default();
+    let few_cases = trial.as_ref().and_then(trial::warn_of_few_cases);
     let summary = TrainingSummary { banks, ..trial::run(args, trial, &model).await? };
 
+    let file = args.out.file_name().unwrap_or_default().to_string_lossy();
     dossier.add_local_run(LocalRun {
         caveat: NO_PROTECTION,
+        protection: manifest.describe_protection(),
+        warnings: few_cases.into_iter().chain(summary.gains.warn_of_loss()).collect(),
+        advice: summary.gains.recommend(&file),
         gains: summary.tabulate().unwrap_or_default(),
         validation: summary.validation.as_ref().filter(|_| summary.is_trial),
         contributions,

@@ -58,23 +58,32 @@ pub(super) async fn prepare(
         "plan: {} banks train {model} on {rows} rows{with}{then}",
         banks.len()
     ));
-    let rarer = cases.map(|cases| cases.min(rows - cases));
-    if let Some(why) = rarer.and_then(|rarer| job.doubt_cases(rarer as f64)) {
-        tell(
-            MessageLevel::Warning,
-            format_args!(
-                "{why}; use more months or banks. The table below also shows {}",
-                Protection::Sealed.advise()
-            ),
-        );
-    } else if let Some(rarer @ ..FEW_CASES) = rarer {
-        let why = "so the model and its figures are mostly chance; use more months or banks";
-        tell(
-            MessageLevel::Warning,
-            format_args!("all banks together have {rarer} rows of the rarer class, {why}"),
-        );
+    if let Some(warning) = warn_of_few_cases(&trial) {
+        tell(MessageLevel::Warning, warning);
     }
     Ok(Some(trial))
+}
+
+/// Returns a warning if the banks have too few cases for the job's noise, or for any model.
+pub(super) fn warn_of_few_cases(trial: &Trial) -> Option<String> {
+    let rows: usize = trial.banks.iter().map(|bank| bank.counts.0).sum();
+    let cases: usize = trial.banks.iter().map(|bank| bank.counts.1).sum::<Option<_>>()?;
+    let rarer = cases.min(rows - cases);
+    let Some(why) = trial.job.doubt_cases(rarer as f64) else {
+        let why = "so the model and its figures are mostly chance; use more months or banks";
+        return (rarer < FEW_CASES)
+            .then(|| format!("all banks together have {rarer} rows of the rarer class, {why}"));
+    };
+    let sealed = match can_seal(trial) {
+        true => format!(". The table below also shows {}", Protection::Sealed.advise()),
+        false => String::new(),
+    };
+    Some(format!("{why}; use more months or banks{sealed}"))
+}
+
+/// Sealed trees need three banks.
+const fn can_seal(trial: &Trial) -> bool {
+    trial.banks.len() > 2
 }
 
 /// Reads a table as its party does.
@@ -147,7 +156,7 @@ pub(super) async fn run(
         };
         if trial.job.workload.has_private_trees() {
             tell_plain("training with less noise, to show what the epsilon costs");
-            if trial.banks.len() > 2 {
+            if can_seal(&trial) {
                 summary.noiseless = trial.try_sealed(trees, depth)?;
             }
             summary.by_row = trial.try_single_rows()?;

@@ -11,6 +11,12 @@ const HASHES: [&str; 3] = ["Model", "Scoring hash", "Job"];
 /// What `quorate train` knows beyond its job.
 pub(crate) struct LocalRun<'a> {
     pub(crate) caveat: &'a str,
+    /// The job's protection, with its epsilon and what it reveals.
+    pub(crate) protection: String,
+    /// The terminal's warnings about the model's worth.
+    pub(crate) warnings: Vec<String>,
+    /// The model with which a bank should score.
+    pub(crate) advice: Option<String>,
     pub(crate) gains: GainTable,
     /// The figures of all banks together, if a second training has measured them.
     pub(crate) validation: Option<&'a Evaluation>,
@@ -18,9 +24,19 @@ pub(crate) struct LocalRun<'a> {
     pub(crate) contributions: Vec<(String, f64)>,
 }
 
+/// What the page shows before its claims, which then fold away.
+#[derive(Debug)]
+pub(in crate::dossier) struct PageOpening {
+    pub(in crate::dossier) protection: String,
+    pub(in crate::dossier) warnings: Vec<String>,
+    pub(in crate::dossier) advice: Option<String>,
+    pub(in crate::dossier) gains: GainTable,
+}
+
 impl Dossier {
     pub(crate) fn add_local_run(&mut self, run: LocalRun<'_>) {
-        let LocalRun { caveat, mut gains, validation, contributions } = run;
+        let LocalRun { caveat, protection, warnings, advice, mut gains, validation, contributions } =
+            run;
         let source = if validation.is_some() {
             "a second training with the same settings"
         } else {
@@ -32,7 +48,7 @@ impl Dossier {
         let plots = self.plots.get_or_insert_default();
         (plots.measure, plots.banks) = (gains.measure, gains.pairs.clone());
         gains.notes.push(format!("The figures come from {source}."));
-        self.gains = Some(gains);
+        self.opening = Some(PageOpening { protection, warnings, advice, gains });
         if !contributions.is_empty() {
             (plots.importance, plots.counts_contributions) = (contributions, true);
         }

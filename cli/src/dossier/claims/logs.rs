@@ -248,7 +248,7 @@ impl Dossier {
             title: "Verification of the services' logs".to_owned(),
             parts,
             plots: None,
-            gains: None,
+            opening: None,
         }
     }
 

@@ -19,6 +19,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 pub(crate) use self::local_run::LocalRun;
+pub(super) use self::local_run::PageOpening;
 use super::sources::{CheckedJob, Sources};
 use crate::card::{describe_trust, holds, parties, spent, trees_from};
 use crate::job::from_schema::is_reachable;
@@ -45,9 +46,9 @@ pub(crate) struct Dossier {
     pub(super) parts: Vec<ClaimSection>,
     #[serde(skip)]
     pub(super) plots: Option<ModelPlots>,
-    /// The table with which the page of `quorate train` opens. Its claims then fold away.
+    /// Only the page of `quorate train` has one.
     #[serde(skip)]
-    pub(super) gains: Option<crate::gains::GainTable>,
+    pub(super) opening: Option<PageOpening>,
 }
 
 /// Claims about one subject.
@@ -175,7 +176,7 @@ impl Dossier {
             importance: list_gains(&training.model)?,
             ..ModelPlots::default()
         };
-        Ok(Self { title, parts, plots: Some(plots), gains: None })
+        Ok(Self { title, parts, plots: Some(plots), opening: None })
     }
 }
 
