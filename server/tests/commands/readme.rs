@@ -3,7 +3,8 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use quorate_tests::testbed::reserve_ports;
+use quorate_client::learn::model_file::ModelFile;
+use quorate_tests::testbed::{ANY_JOB, reserve_ports};
 
 use super::tables::run_script;
 use super::two_commands::copy_examples;
@@ -17,14 +18,25 @@ fn block(page: &'static str, language: &str) -> &'static str {
     from.split_once("\n```").expect("its end").0
 }
 
+/// Runs a script with the default policy, as a user's program has it.
+fn run_as_user(script: &str, folder: &Path) -> (String, String) {
+    run_script(&format!("unset {ANY_JOB}\n{script}"), folder)
+}
+
 #[test]
 fn two_commands_turn_three_tables_into_scores() {
     let folder = tempfile::tempdir().unwrap();
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    std::os::unix::fs::symlink(docs, folder.path().join("docs")).unwrap();
-    let (printed, said) = run_script(block(README, "sh"), folder.path());
+    let (printed, said) = run_as_user(block(README, "sh"), folder.path());
     assert!(!said.contains("warning"), "{said}");
-    // The noise in the bins changes the figures, and with them the first alerts.
+    let model = ModelFile::read(&folder.path().join("model.json")).unwrap();
+    assert!(model.workload.has_private_trees());
+    let page = std::fs::read_to_string(folder.path().join("model.html")).unwrap();
+    let (opening, _) = page.split_once("<details>").unwrap();
+    assert!(
+        opening.contains("private, with epsilon 4") && opening.contains("did best here"),
+        "{opening}"
+    );
+    // The noise in the schemas changes the figures, and that of the training the first alerts.
     let promised = block(README, "text");
     let read_figures = |text: &str| -> Vec<f64> {
         let banks = text.lines().filter(|line| line.starts_with("bank-"));
@@ -33,12 +45,12 @@ fn two_commands_turn_three_tables_into_scores() {
             .map(|figure| figure.parse().unwrap())
             .collect()
     };
-    assert_eq!([promised, &printed].map(|text| read_figures(text).len()), [27; 2], "{printed}");
+    assert_eq!([promised, &printed].map(|text| read_figures(text).len()), [30; 2], "{printed}");
     for (found, promised) in read_figures(&printed).into_iter().zip(read_figures(promised)) {
         assert!((found - promised).abs() < 0.15, "{printed}");
     }
     // A bank's third figure is its own average precision, and the fourth that of the joint model.
-    let gains = read_figures(&printed).chunks(9).filter(|bank| bank[3] > bank[2]).count();
+    let gains = read_figures(&printed).chunks(10).filter(|bank| bank[3] > bank[2]).count();
     assert!(
         gains == 3 && said.contains("better for bank-1-may, bank-2-may, bank-3-may, all together."),
         "{printed}{said}"
@@ -56,7 +68,7 @@ fn a_real_job_sums_what_three_banks_know() {
     let world = copy_examples();
     let setup = block(include_str!("../../../docs/training.md"), "sh");
     let script = format!("trap 'kill $servers; wait' EXIT\n{setup}\n{}", block(VECTORS, "sh"));
-    let (printed, said) = run_script(&script, world.folder());
+    let (printed, said) = run_as_user(&script, world.folder());
     assert!(printed.lines().any(|line| line == "sum: [6,30,300]"), "{printed}\n{said}");
 }
 

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use quorate_client::internal::invent_tables;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_tests::testbed::isolated_command;
+use quorate_tests::testbed::{ANY_JOB, isolated_command};
 
 use super::world::{HOSTS, HostWorld, alone, text};
 
@@ -54,6 +54,7 @@ fn run(world: &HostWorld, bin: &Path, host: &str, block: &str) -> String {
         .env("PATH", format!("{}:{}:{path}", bin.display(), program.display()))
         .env("QUORATE_TEST_HOST", host)
         .env("SAFE", world.path(&format!("{host}-volume")))
+        .env_remove(ANY_JOB)
         .stdin(Stdio::null())
         .output()
         .unwrap();
@@ -85,12 +86,13 @@ fn the_half_hour_ends_with_a_sum() {
 }
 
 #[test]
-fn a_bank_of_the_tutorial_gets_the_model_with_four_commands() {
-    alone("manual::a_bank_of_the_tutorial_gets_the_model_with_four_commands", |world| {
+fn a_bank_of_the_tutorial_gets_the_model_with_three_commands() {
+    alone("manual::a_bank_of_the_tutorial_gets_the_model_with_three_commands", |world| {
         let (_, page) = TUTORIAL.split_once("\n## Across organisations\n").unwrap();
         let (training, _) = page.split_once("\nA month later").unwrap();
         let of_bank = blocks(training).into_iter().filter(|(hosts, _)| hosts.contains(&"bank-1"));
-        assert_eq!(of_bank.map(|(_, block)| block.matches("quorate ").count()).sum::<usize>(), 4);
+        assert_eq!(of_bank.map(|(_, block)| block.matches("quorate ").count()).sum::<usize>(), 3);
+        assert!(!page.contains("party decide"));
         let banks = ["bank-1", "bank-2", "bank-3"];
         for table in invent_tables(1) {
             let (bank, month) = table.file_name.rsplit_once('-').unwrap();
@@ -138,6 +140,7 @@ On `bank-4`:
 
 ```sh
 quorate join --store store *.invite ../agg/agg.invite
+quorate party decide --store store --payments
 sed -E 's/,bank([123]),bank([123]),/,bank-\1,bank-\2,/' EXAMPLES/payments/network.csv >labelled.csv
 sed -E 's/,bank([123]),bank([123]),/,bank-\1,bank-\2,/' EXAMPLES/payments/new.csv >new.csv
 ```
@@ -146,22 +149,25 @@ On `agg`:
 
 ```sh
 create() { name=$1; shift; quorate job create --token analyst.token "$@" >$name.job; }
-create trees --train schema.toml --parties 3 --rounds 2
-create alpha --train schema.toml --parties 3 --rounds 2 --model logistic --epsilon 2
+create trees --train schema.toml --parties 3 --rounds 2 --sealed
+create alpha --train schema.toml --parties 3 --rounds 2 --model logistic --epsilon 2 --shared-noise
 create truex --train schema.toml --parties 3 --model id3 --depth 2 --epsilon 2 --scheme elgamal
 quorate schema infer EXAMPLES/lender.csv --identifier id --target bad >bank-1.toml
 quorate schema infer EXAMPLES/bureau.csv --identifier id >bank-2.toml
 quorate schema infer EXAMPLES/network.csv --identifier id >bank-3.toml
-create fedv --vertical bank-?.toml --rounds 1
+create fedv --vertical bank-?.toml --rounds 1 --epsilon 2
 create payments --payments network bank-1 bank-2 bank-3 --rounds 10
 ```
 
 On `bank-1`, `bank-2` and `bank-3`:
 
 ```sh
+quorate party decide --store store --schema $(hostname).toml --sealed --shared-noise
 for job in trees alpha truex; do
   quorate party --store store --data may.csv --job $(cat ../agg/$job.job) --model $job.json
 done
+quorate party decide --store store --withdraw
+quorate party decide --store store --vertical --payments
 case $(hostname) in bank-1) own=lender ;; bank-2) own=bureau ;; *) own=network ;; esac
 quorate party --store store --data EXAMPLES/$own.csv --job $(cat ../agg/fedv.job) --model fedv.json --seen-alone
 cp EXAMPLES/payments/$(hostname | tr -d -).csv labelled.csv
@@ -170,7 +176,7 @@ cp EXAMPLES/payments/$(hostname | tr -d -).csv labelled.csv
 On `bank-1`, `bank-2`, `bank-3` and `bank-4`:
 
 ```sh
-quorate party --store store --data labelled.csv --job $(cat ../agg/payments.job)
+quorate party --store store --data labelled.csv --data-set accounts --job $(cat ../agg/payments.job)
 ```
 
 On `agg`:
@@ -183,7 +189,7 @@ On `bank-1`, `bank-2` and `bank-4`:
 
 ```sh
 if [ -f new.csv ]; then data="new.csv --scores scores.csv"; else data=labelled.csv; fi
-quorate party --store store --data $data --job $(cat ../agg/scoring.job)
+quorate party --store store --data $data --data-set accounts --job $(cat ../agg/scoring.job)
 ```
 "#;
 
@@ -217,14 +223,17 @@ fn the_deployment_of_the_tutorial_hosts_every_protocol() {
         let read = |file: &str| std::fs::read_to_string(world.path("bank-4").join(file)).unwrap();
         let (payments, scores) = (read("new.csv"), read("scores.csv"));
         assert_eq!(scores.lines().count(), 101);
+        let column =
+            scores.lines().next().unwrap().split(',').position(|name| name == "alert").unwrap();
         for (payment, line) in payments.lines().zip(scores.lines()).skip(1) {
-            let (score, note) = (line.split(',').nth(2).unwrap(), line.rsplit(',').next().unwrap());
+            let (alert, note) =
+                (line.split(',').nth(column).unwrap(), line.rsplit(',').next().unwrap());
             let expected = if payment.contains("bank-3") {
                 (true, "bank-3 did not answer in time")
             } else {
                 (false, "")
             };
-            assert_eq!((score.is_empty(), note), expected, "{line}");
+            assert_eq!((alert.is_empty(), note), expected, "{line}");
         }
     });
 }
