@@ -128,7 +128,9 @@ pub(super) async fn run(args: JoinArgs) -> anyhow::Result<()> {
     store.close().await;
     let (JoinedDeployment { name, services }, remaining) = joined?;
     if let [only] = remaining.as_slice() {
-        warning!("only {only} is left, and sealed trees need two authorities; join a successor");
+        warning!(
+            "only {only} is left, and private and sealed trees need two authorities; join a successor"
+        );
     }
     if args.json {
         let services = to_json(&services);

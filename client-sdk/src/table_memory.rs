@@ -60,7 +60,7 @@ pub(crate) const ABANDONED: &str = "table-erased";
 
 /// What the owner can do if a changed table would show in a sum.
 pub(crate) const CHOICES: &str = "Wait until three parties have each added or removed 300 rows with a label, give the earlier \
-    file, ask for a job with noise if the change is small, or consent with --seen-alone";
+    file, ask for a job with noise if the change is small, or let the others learn the changed rows (--seen-alone)";
 
 /// The party was started with other rows or flags than before in this job. It stays in the job, so that its owner can correct them.
 #[derive(Debug, thiserror::Error)]

@@ -770,6 +770,8 @@ mod tests {
         assert_eq!(vector(&mut trainer, 3, 1).unwrap(), [4, 5, 6]);
         fs::write(&path, "january;february\n\n1;2.0;\n3;1e3;\n").unwrap();
         let mut trainer = CsvTrainer::new(Name::new("p").unwrap(), &path);
+        assert_eq!(vector(&mut trainer, 2, 1).unwrap_err().to_string(), TABLE_AS_VECTORS);
+        trainer.options.vector = vec!["january".to_owned(), "february".to_owned()];
         assert_eq!(vector(&mut trainer, 2, 1).unwrap(), [3, 1000]);
         assert!(vector(&mut trainer, 2, 2).unwrap_err().to_string().contains("round 2"));
         assert_eq!(vector(&mut trainer, 2, 0).unwrap(), [1, 2]);
@@ -785,7 +787,7 @@ mod tests {
             trainer.check_vectors(&sums(2, 3, 100), exact).map_err(|error| error.to_string())
         };
         assert_eq!(check("1,2\n-100, 4\n5,6\n", true), Ok(Vec::new()));
-        assert_eq!(check("a,b\n1,2\n-100, 4\n5,6\n", true), Ok(Vec::new()));
+        assert_eq!(check("a,b\n1,2\n-100, 4\n5,6\n", true), Err(TABLE_AS_VECTORS.to_owned()));
         let left = check("2021,2022\n1,2\n3,4\n", true).unwrap_err();
         assert!(left.contains("2021 is beyond max_abs"), "{left}");
         let left = check("1,2\n3,4\n5,6\n\n7,8\n", true).unwrap();

@@ -424,7 +424,7 @@ fn print(
         } else {
             format!(
                 ", with the earlier tables of {}: their changes count as soon as three parties have new rows, or if their \
-                 owners agree (quorate party --seen-alone)",
+                 owners let the others learn the changed rows (quorate party --seen-alone)",
                 listed(waiting)
             )
         };
@@ -467,16 +467,16 @@ mod tests {
     use super::*;
 
     fn manifest(text: &str) -> Manifest {
-        // With one authority, `job create` makes trees exact.
         let spec: JobSpec = toml::from_str(text).unwrap();
-        let authority = AuthorityKey {
-            name: Name::new("a").unwrap(),
+        let authority = |(name, byte)| AuthorityKey {
+            name: Name::new(name).unwrap(),
             epoch: 0,
-            verify: VerifyKey([1; 32]),
-            exchange: ExchangeKey([1; 32]),
+            verify: VerifyKey([byte; 32]),
+            exchange: ExchangeKey([byte; 32]),
         };
+        let authorities = [("a", 1), ("b", 2)].map(authority).to_vec();
         let tenant = Name::new("t").unwrap();
-        spec.into_manifest(tenant, VerifyKey([9; 32]), vec![authority], [7; 16]).unwrap()
+        spec.into_manifest(tenant, VerifyKey([9; 32]), authorities, [7; 16]).unwrap()
     }
 
     #[test]

@@ -18,7 +18,7 @@ use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::train::unlearn::{NoisyRetraining, Taught, Unlearned, unlearned};
 use quorate_client::result_file::replace_file;
 use quorate_client::table::args::TableArgs;
-use quorate_protocols::job::Manifest;
+use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Purpose;
@@ -122,7 +122,7 @@ fn explain_consent(party: &Name, consent: Option<bool>) -> String {
 fn list_exact_ways(status: &JobStatus, args: &UnlearnArgs) -> String {
     let (job, party) = (&status.job, &args.party);
     format!(
-        "For an exact model, write the job with\n  \
+        "For an exact model, whose results can show single rows, write the job with\n  \
          quorate job unlearn {job} --party {party} --retrain exact --out FILE.toml\n\
          That job finishes if the owner of {party} consents with\n  \
          quorate party agree --store STORE\n\
@@ -134,7 +134,9 @@ fn list_exact_ways(status: &JobStatus, args: &UnlearnArgs) -> String {
 /// Returns the job that repeats the training with `parties` parties.
 fn build_exact_job(manifest: &Manifest, title: &str, parties: u32) -> anyhow::Result<JobSpec> {
     let job = JobSpec::of_workload(title, parties, manifest.workload.whole().without_scaling());
-    let mut job = JobSpec { quorum: manifest.quorum.min(parties), ..job };
+    let is_sealed = manifest.protection() == Protection::Sealed;
+    let (sealed, exact) = (is_sealed.then_some(true), (!is_sealed).then_some(true));
+    let mut job = JobSpec { quorum: manifest.quorum.min(parties), sealed, exact, ..job };
     if let Some(trees) = job.trees_mut() {
         trees.omit_retired_edition();
     }
@@ -224,6 +226,7 @@ pub(super) async fn unlearn(
     let groups = manifest.workload.groups().max(1);
     let consent = fetch_consent(client, party).await;
     let mut is_noisy = false;
+    let flag = manifest.protection().flag();
     let next = match (&args.data, (first / groups * groups).checked_sub(1)) {
         (Some(data), _) => {
             let (model, found) = forgotten(&opened, &rounds, args, data).await?;
@@ -240,7 +243,7 @@ pub(super) async fn unlearn(
             );
             tell(MessageLevel::Note, note);
             format!(
-                "quorate job create --from {} --parties {parties} --rounds 2",
+                "quorate job create --from {} {flag} --parties {parties} --rounds 2",
                 args.out.display()
             )
         }
@@ -248,7 +251,7 @@ pub(super) async fn unlearn(
             let (model, sum) = opened.model(before).await?;
             told["model_hash"] = json!(model.hash().to_string());
             write(&args.out, &serde_json::to_string(&model.document(Some(&sum))?)?)?;
-            format!("quorate job create --from {} --parties {parties}", args.out.display())
+            format!("quorate job create --from {} {flag} --parties {parties}", args.out.display())
         }
         (None, None) if continues.is_some() && !taught_before => {
             // The party came with this job: the model that it continued from has no part of it.
@@ -258,7 +261,7 @@ pub(super) async fn unlearn(
             let (model, sum) = earlier.model(earlier.last()).await?;
             told["model_hash"] = json!(model.hash().to_string());
             write(&args.out, &serde_json::to_string(&model.document(Some(&sum))?)?)?;
-            format!("quorate job create --from {} --parties {parties}", args.out.display())
+            format!("quorate job create --from {} {flag} --parties {parties}", args.out.display())
         }
         (None, None) => {
             let job = plan_retraining(manifest, status, args, consent)?;

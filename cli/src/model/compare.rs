@@ -26,6 +26,9 @@ pub(crate) struct CompareArgs {
     /// Number of parties that score their rows.
     #[arg(long)]
     parties: u32,
+    /// Name the job's protection. A comparison has no noise, so its results can show single rows, and each owner must consent.
+    #[arg(long)]
+    exact: bool,
     /// Title of the job.
     #[arg(long)]
     title: Option<String>,
@@ -37,7 +40,8 @@ pub(crate) struct CompareArgs {
 pub(super) async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let client = asked(args.aggregator.as_deref(), args.token.as_deref(), AGGREGATOR)?;
     let settings = JobFlags::of_parties(args.parties, args.title.clone());
-    let spec = comparison([&args.old, &args.new], &settings)?;
+    let mut spec = comparison([&args.old, &args.new], &settings)?;
+    spec.exact = args.exact.then_some(true);
     let job = submit(&client, args.json, &spec).await?;
     eprintln!(
         "Each party takes part with its new rows (`quorate party`). Then `quorate job result {}` shows which \

@@ -88,6 +88,6 @@ pub(super) fn run(args: &ExposedArgs) -> anyhow::Result<()> {
     if exposed.len() > SHOWN && args.out.is_none() {
         say!("To list all {} rows, add --out FILE.csv.", exposed.len());
     }
-    say!("Other attacks may expose other rows. To protect all rows, train with noise.");
+    say!("Other attacks may expose other rows. To protect all rows, train a private model.");
     Ok(())
 }

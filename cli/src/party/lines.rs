@@ -191,7 +191,7 @@ fn line(event: &PartyEvent) -> String {
         PartyEvent::VoidsSum { round, why } => format!(
             "warning: round {round}: {why}. This party invalidates the sum for everybody, and nobody else \
              learns why. Correct the numbers, or ask for a job with wider limits, which all parties must join \
-             with --allow-reuse"
+             with --allow-reuse. Two such sums can reveal a party's numbers"
         ),
         PartyEvent::DataLost { detail, .. } | PartyEvent::DataNote { detail } => {
             format!("warning: {detail}")

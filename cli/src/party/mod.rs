@@ -332,7 +332,8 @@ impl Participation {
         rules.seen_alone = self.seen_alone;
         rules.max_queries = self.max_queries;
         rules.require_cosigned = self.cosigned == "required";
-        rules.auto_join = self.auto_join;
+        // The creator decides which job has a title.
+        rules.auto_join = self.auto_join || self.job_title.is_some();
         rules.schema = self.schema.as_deref().map(SchemaDocument::read).transpose()?.map(Arc::new);
         Ok(rules.under(self.decision.clone())?)
     }

@@ -172,7 +172,11 @@ mod tests {
     }
 
     fn request_at(job: &str, me: &str, authorities: &[&str]) -> ApprovalRequest {
-        let spec: JobSpec = toml::from_str(job).unwrap();
+        let mut spec: JobSpec = toml::from_str(job).unwrap();
+        let has_other_rules =
+            spec.sealed.is_some() || spec.privacy.is_some() || spec.vertical.is_some();
+        spec.exact = Some(!has_other_rules);
+        spec.shared_noise = Some(spec.privacy.is_some());
         let authority = |(key, own): (u8, &&str)| AuthorityKey {
             name: name(own),
             epoch: 0,
@@ -285,7 +289,7 @@ mod tests {
 
     #[test]
     fn sealed_trees_say_whom_they_trust() {
-        let job = "format = 2\ntitle = 't'\nmax_parties = 3\nquorum = 3\n[boost.schema]\ntarget = 't'\nclasses = ['0', '1']\n\
+        let job = "sealed = true\ntitle = 't'\nmax_parties = 3\nquorum = 3\n[boost.schema]\ntarget = 't'\nclasses = ['0', '1']\n\
                    columns = [{ name = 'x', kind = 'weekday' }]\n";
         let text = request_at(job, "bank-1", &["a", "b"]).text(false);
         let trust = "The servers check each other, so one that cheats can only stop the job or bias \
@@ -294,10 +298,7 @@ mod tests {
                      Any two of the aggregator, the searcher a \
                      and the dealer b together can see the histograms.";
         assert!(text.contains(&format!("\n  trust    {trust}\n")), "{text}");
-        assert!(
-            !text.replace(trust, "").contains("rebuild") && !text.contains("are exact"),
-            "{text}"
-        );
+        assert!(text.contains("\n  protects sealed: ") && !text.contains("are exact"), "{text}");
     }
 
     #[test]

@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use crate::api::Hex32;
 use crate::result_file::replace_file;
 
+/// The content of an owner's answer. Earlier versions wrote empty files, which lifted only the limits of one run and no policy.
+const CONSENT: &[u8] = b"protection\n";
+
 /// Returns the folder in which a party and its owner leave their words about jobs.
 #[must_use]
 pub fn locate_consents(store: &Path) -> PathBuf {
@@ -16,7 +19,7 @@ pub fn locate_consents(store: &Path) -> PathBuf {
 /// Returns whether the owner has approved a job.
 #[must_use]
 pub fn is_approved(store: &Path, job: Hex32) -> bool {
-    locate_consents(store).join(format!("{job}.yes")).exists()
+    fs::read(locate_consents(store).join(format!("{job}.yes"))).is_ok_and(|word| word == CONSENT)
 }
 
 /// Stores that the owner approves a job, or rejects it.
@@ -29,6 +32,24 @@ pub fn answer_job(store: &Path, job: Hex32, approves: bool) -> io::Result<()> {
     let [answer, opposite] = if approves { ["yes", "no"] } else { ["no", "yes"] };
     match fs::remove_file(folder.join(format!("{job}.{opposite}"))) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => replace_file(&folder.join(format!("{job}.{answer}")), b""),
+        _ => replace_file(&folder.join(format!("{job}.{answer}")), CONSENT),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_approval_of_an_earlier_version_is_no_consent() {
+        let (store, job) = (tempfile::tempdir().unwrap(), Hex32([7; 32]));
+        let folder = locate_consents(store.path());
+        fs::create_dir(&folder).unwrap();
+        fs::write(folder.join(format!("{job}.yes")), "").unwrap();
+        assert!(!is_approved(store.path(), job));
+        for approves in [true, false] {
+            answer_job(store.path(), job, approves).unwrap();
+            assert_eq!(is_approved(store.path(), job), approves);
+        }
     }
 }

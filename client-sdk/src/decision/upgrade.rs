@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_protocols::policy::DEFAULT_EPSILON;
+use quorate_protocols::policy::{DEFAULT_EPSILON, MOST_EPSILON};
 use quorate_protocols::wire::{decode_own, encode};
 use quorate_runtime::internal::{find_restore_time, list_limits};
 
@@ -17,9 +17,11 @@ const DEFAULT_BUDGET: &str = "default-budget";
 const EARLIER_JOB: &str = "earlier-job";
 
 /// Returns the lowest of the `limits` that an owner has set. A restore sets them all to 0, until the owner reopens them.
+///
+/// A high limit may be that of vectors, and must not lift the limit of 10 that the rows had.
 fn choose_budget(limits: BTreeMap<String, f64>, is_restored: bool) -> f64 {
     let own = limits.into_values().filter(|limit| *limit > 0.0 || !is_restored);
-    own.reduce(f64::min).unwrap_or(DEFAULT_EPSILON)
+    own.reduce(f64::min).unwrap_or(DEFAULT_EPSILON).min(MOST_EPSILON)
 }
 
 /// Returns the budget that the rows have while the store has no policy. Changes nothing.
@@ -78,7 +80,7 @@ mod tests {
         for (limits, is_restored, expected) in [
             (&[][..], false, 4.0),
             (&[8.0, 2.5], false, 2.5),
-            (&[20.0], false, 20.0),
+            (&[20.0], false, 10.0),
             (&[0.0, 3.0], false, 0.0),
             (&[8.0], true, 4.0),
         ] {

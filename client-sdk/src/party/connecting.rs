@@ -101,10 +101,6 @@ impl PartySettings {
         let aggregator_url = moved.into_iter().next().unwrap_or(aggregator_url);
         upgrade_policy(&store).await?;
         let rules = rules.under(Decision::load(&store).await?)?;
-        if rules.decision().is_some() && (config.noise_seed.is_some() || config.replayable) {
-            let why = "the store's policy forbids the insecure flags; remove them";
-            return Err(PartyError::Config(why.to_owned()));
-        }
         let events = Arc::new(LogThrottle::new(config.events, remarks));
         let throttle = Arc::clone(&events);
         let http = Transport::new(config.patience)?

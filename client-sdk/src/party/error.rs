@@ -68,7 +68,7 @@ pub enum PartyError {
     #[error(
         "round {round}: {why}. So this party made the sum void, and the job ended. The other parties do not learn whose \
          numbers are beyond the limits. Correct the numbers, or create a job with wider limits, which all parties must join \
-         with --allow-reuse"
+         with --allow-reuse. Two such sums can reveal a party's numbers"
     )]
     VoidSum {
         /// The round.

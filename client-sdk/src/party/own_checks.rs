@@ -11,7 +11,7 @@ use quorate_protocols::workload::Workload;
 
 use super::admission::table::TableCheck;
 use super::finding::TableFinding;
-use super::owner_rules::OwnerRules;
+use super::owner_rules::{OwnerRules, find_rules};
 use super::{
     DataSource, Party, PartyError, PaymentsFinished, VerticalFinished, VerticalTreesFinished,
     off_thread, payments,
@@ -99,6 +99,8 @@ pub async fn find_table_fault(
     let (reading, labels) =
         (rules.to_reading()?, rules.own_schema().and_then(|own| LabelCheck::of(own)));
     let schema = rules.own_schema().cloned();
+    // Such a party checks its table before it knows a job.
+    let awaits_payments = rules.auto_join && rules.allows_payments();
     reading.apply(&mut source.options, &mut source.own);
     off_thread(move || {
         if !has_header(&source) {
@@ -112,7 +114,7 @@ pub async fn find_table_fault(
             });
         }
         if schema.is_none()
-            && !is_payments_file(&table)
+            && !(awaits_payments && is_payments_file(&table))
             && let Some(found) = find_repeating_identifier(&table, &[])
         {
             let text = format!(
@@ -138,6 +140,24 @@ pub async fn find_table_fault(
         Some(TableFault { cause: "reversed-labels", text: labels?.find_fault(&table)? })
     })
     .await
+}
+
+/// Fails if an identifier repeats in the table for a `job`, and no schema file says whether it names the customers.
+pub(super) async fn reject_repeating_identifier(
+    party: &Party,
+    job: Hash,
+    source: &DataSource,
+) -> Result<(), PartyError> {
+    let rules = find_rules(party, &job);
+    if rules.allows_any_job() || rules.own_schema().is_some() {
+        return Ok(());
+    }
+    match find_table_fault(source.clone(), &rules).await? {
+        Some(fault) if !fault.binds_every_job() && fault.binds(party, job.into()).await? => {
+            Err(PartyError::Config(fault.text))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Implements [`Party::preview`].

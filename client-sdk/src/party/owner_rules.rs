@@ -80,6 +80,12 @@ impl OwnerRules {
         self.decision.as_ref().is_some_and(Decision::allows_any_job)
     }
 
+    /// Returns whether the policy allows payments jobs.
+    pub(super) fn allows_payments(&self) -> bool {
+        self.allows_any_job()
+            || self.decision().is_some_and(|own| own.consents.contains(&Protection::Payments))
+    }
+
     /// Returns the protections of a job that the policy does not allow.
     pub(super) fn list_missing_consents(&self, job: &Manifest) -> Vec<Protection> {
         let reads_table = job.workload.schema().is_some();

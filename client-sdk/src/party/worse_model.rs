@@ -18,7 +18,8 @@ use crate::result_file::write_result;
 #[derive(Debug, thiserror::Error)]
 #[error(
     "{cause}. {file} is unchanged, and the new model is in {place}. Correct the fault, and train again with new rows or \
-     with the consent of the party that corrects its table (--seen-alone). To use the model anyway, move {place} to {file}"
+     with the consent of the party that corrects its table (--seen-alone), which lets the others learn the changed \
+     rows. To use the model anyway, move {place} to {file}"
 )]
 pub struct WorseModel {
     file: String,

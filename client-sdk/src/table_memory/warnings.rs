@@ -30,7 +30,7 @@ impl TableMemory {
         let change = match verdict {
             Verdict::Small if history.tables.iter().all(|own| own.precedes(restored_ms)) => Some(
                 "this store was restored, so its table counts as changed. This party stops unless three parties have large \
-                 changes, or you consent with --seen-alone"
+                 changes, or you let the others learn the changed rows (--seen-alone)"
                     .to_owned(),
             ),
             Verdict::Small => Some(format!(

@@ -23,7 +23,7 @@ mod tests {
 
     fn write_job(keys: &str) -> String {
         format!(
-            "title = \"t\"\nmax_parties = 9\n{keys}\n[train]\nmodel = {{ logistic = {{ l2 = 0.0 }} }}\n[train.schema]\n\
+            "title = \"t\"\nmax_parties = 9\nexact = true\n{keys}\n[train]\nmodel = {{ logistic = {{ l2 = 0.0 }} }}\n[train.schema]\n\
              target = \"t\"\nclasses = [\"0\", \"1\"]\ncolumns = []"
         )
     }

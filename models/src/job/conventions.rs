@@ -130,7 +130,7 @@ mod tests {
             for (general, expected) in
                 [("", 7), ("validation_fraction = 0.2", seed_validation_by_values(7))]
             {
-                let job = read(&format!("{general}\n{table}\nseed = 7\n{SCHEMA}"));
+                let job = read(&format!("exact = true\n{general}\n{table}\nseed = 7\n{SCHEMA}"));
                 let seed = match submit(job).unwrap().workload {
                     Workload::Boost(trees) => trees.seed,
                     other => other.train().unwrap().seed,
@@ -143,7 +143,7 @@ mod tests {
     #[test]
     fn a_new_audit_table_is_the_audit_of_the_flag() {
         let keys = format!(
-            "validation_fraction = 0.2\n[train]\nmodel = {{ logistic = {{ l2 = 0.1 }} }}\n{SCHEMA}"
+            "exact = true\nvalidation_fraction = 0.2\n[train]\nmodel = {{ logistic = {{ l2 = 0.1 }} }}\n{SCHEMA}"
         );
         let training = submit(read(&keys)).unwrap().workload;
         let mut state = ModelState::initial(&training, &DEFAULT_CODE, &Hash([0; 32]));
@@ -163,7 +163,7 @@ mod tests {
             member: None,
             max_rows: 1000,
         };
-        let mut job = read("");
+        let mut job = read("exact = true");
         job.audit = Some(audit.clone());
         assert_eq!(submit(job).unwrap().workload, FullAuditSpec { workload: audit }.into());
     }

@@ -137,10 +137,11 @@ impl Job {
                 )));
             }
             if spec.steps.is_none() {
-                let TrainSpec { rounds, model, .. } = *spec;
+                let TrainSpec { rounds, model, seed, .. } = *spec;
                 use_clipped_steps(&mut self.workload, (rounds > 0).then_some(rounds));
                 if let Workload::Train(spec) = &mut self.workload {
                     spec.model = model;
+                    spec.seed = if seed == 0 { spec.seed } else { seed };
                 }
             }
         }
@@ -397,7 +398,10 @@ mod tests {
 
     #[test]
     fn private_trees_are_rules_unless_they_are_too_deep_or_name_their_edition() {
-        let rules = BoostSpec { max_rows: ALL_ROWS / 3, ..plain().with_rule_defaults() };
+        let mut rules = BoostSpec { max_rows: ALL_ROWS / 3, ..plain().with_rule_defaults() };
+        // Rules clip at 16 times the range.
+        rules.schema.columns[0].kind =
+            quorate_protocols::workload::ColumnKind::Numeric { offset: 0.0, scale_log2: 8 };
         for general in ["", "sealed = false", "exact = false", "privacy = { epsilon = 1.0 }"] {
             assert_eq!(settle(read(general, ""), 2), rules, "{general}");
         }

@@ -181,6 +181,7 @@ fn the_job_reference_has_the_defaults_that_the_parser_uses() {
                     continue;
                 };
                 let literal = key.default.strip_prefix('`').and_then(|text| text.strip_suffix('`'));
+                let literal = literal.filter(|text| !text.contains('`'));
                 let mut job = job.clone();
                 job.pointer_mut(&pointer).unwrap().as_object_mut().unwrap().remove(name);
                 let parsed = serde_json::from_value::<JobSpec>(job);

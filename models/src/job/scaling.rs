@@ -47,7 +47,7 @@ mod tests {
     /// Returns a job file in which the column `age` has the range from -14 to 114.
     fn write_job(keys: &str) -> String {
         format!(
-            "title = 't'\nmax_parties = 3\nquorum = 3\n{keys}\n[train]\nrounds = 2\nmodel = {{ logistic = {{ l2 = 0.0 }} }}\n\
+            "title = 't'\nmax_parties = 3\nquorum = 3\nexact = true\n{keys}\n[train]\nrounds = 2\nmodel = {{ logistic = {{ l2 = 0.0 }} }}\n\
              [train.schema]\ntarget = 't'\nclasses = ['0', '1']\n\
              [[train.schema.columns]]\nname = 'region'\nkind.category.levels = ['north']\n\
              [[train.schema.columns]]\nname = 'age'\nkind.numeric = {{ offset = 50.0, scale_log2 = 6 }}"

@@ -101,12 +101,12 @@ macro_rules! define_spec {
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub format: Option<u32>,
             /// Whether boosted trees are sealed instead of private. No server sees their sums, but a member who invents rows
-            /// can rebuild frauds. Each owner must consent. Default: `false`. Limits: only with `[boost]`, best splits, the
+            /// can rebuild frauds. Each owner must consent. Default: false. Limits: only with `[boost]`, best splits, the
             /// scheme `pad`, 64 bits, and at least two authorities.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub sealed: Option<bool>,
             /// Whether the job has no noise, so that its results can show single rows. Each owner must consent. Default:
-            /// `false`. Limits: not with `sealed` or `shared_noise`.
+            /// false. Limits: not with `sealed` or `shared_noise`.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub exact: Option<bool>,
             /// Whether each party adds only a share of the noise, so that epsilon holds only if at most `colluders` members

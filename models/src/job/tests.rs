@@ -47,7 +47,7 @@ fn a_short_spec_becomes_a_checked_manifest() {
 fn a_job_that_names_a_customer_becomes_no_manifest() {
     let job = |level: &str| {
         serde_json::json!({
-            "title": "statistics", "max_parties": 3, "quorum": 3,
+            "title": "statistics", "exact": true, "max_parties": 3, "quorum": 3,
             "stats": {"schema": {
                 "target": "late", "classes": ["no", "yes"],
                 "columns": [{"name": "payee", "kind": {"category": {"levels": ["web", level]}}}]
@@ -210,22 +210,23 @@ fn every_workload_has_a_table() {
         }),
     ];
     for workload in workloads {
-        let spec = JobSpec::of_workload("job", 3, workload.clone());
+        let spec =
+            JobSpec { exact: Some(true), ..JobSpec::of_workload("job", 3, workload.clone()) };
         let manifest = manifest(&serde_json::to_value(spec).unwrap()).unwrap();
         assert_eq!(manifest.workload, workload);
         assert_eq!(manifest.value_bits(0).unwrap(), manifest.shape(0).unwrap().bits);
     }
     let steps = TrainSpec::steps_for(schema.clone(), ModelSpec::LOGISTIC);
     let steps = JobSpec::of_workload("job", 3, Workload::Train(steps));
-    let steps = serde_json::to_value(steps).unwrap();
+    let steps = serde_json::to_value(JobSpec { exact: Some(true), ..steps }).unwrap();
     let mut private = steps.clone();
     private["train"]["steps"] = serde_json::Value::Null;
     let averaged = private.clone();
-    private["privacy"] = privacy(1.0, 1e-6);
+    private["exact"] = false.into();
     for (mut value, share, cure) in [
         (spec(), 0.2, "a table [train] or [boost]"),
         (steps, 0.2, "`steps`"),
-        (private, 0.2, "[privacy]"),
+        (private, 0.2, "remove validation_fraction"),
         (averaged, 0.6, "0.01 to 0.5"),
     ] {
         value["validation_fraction"] = share.into();
@@ -248,6 +249,7 @@ fn two_parties_grow_trees_with_noise_only() {
     let noisy = manifest(&spec).unwrap();
     assert_eq!((noisy.floor(), noisy.workload.rounds()), (2, 100));
     spec.as_object_mut().unwrap().remove("privacy");
+    (spec["shared_noise"], spec["exact"]) = (false.into(), true.into());
     assert!(manifest(&spec).unwrap_err().detail.contains("let three or more take part"));
     spec["max_parties"] = 3.into();
     spec.as_object_mut().unwrap().remove("quorum");
@@ -309,7 +311,11 @@ fn a_payments_job_fails_closed() {
         strict: false,
         alert_at: None,
     };
-    let job = JobSpec { quorum: 3, ..JobSpec::of_workload("p", 4, Workload::Payments(spec)) };
+    let job = JobSpec {
+        quorum: 3,
+        exact: Some(true),
+        ..JobSpec::of_workload("p", 4, Workload::Payments(spec))
+    };
     let good = serde_json::to_value(job).unwrap();
     let manifest = |value: &serde_json::Value| {
         let spec: JobSpec = from_json(value.to_string().as_bytes())?;
@@ -364,7 +370,7 @@ fn a_clip_gets_the_proof_by_default() {
         let schema =
             &example[example.find("[train.schema]").unwrap()..example.find("[privacy]").unwrap()];
         let job = format!(
-            "title = 't'\nmax_parties = 5\nquorum = 5\n{keys}\n[train]\nmodel.logistic.l2 = 0.1\n{schema}"
+            "title = 't'\nmax_parties = 5\nquorum = 5\nexact = true\n{keys}\n[train]\nmodel.logistic.l2 = 0.1\n{schema}"
         );
         let request = serde_json::to_value(JobSpec::read(&job).unwrap()).unwrap();
         let protocol = manifest(&request).unwrap().protocol;

@@ -194,7 +194,7 @@ impl VectorFile {
         }
     }
 
-    /// Returns whether the first line names columns, as that of a table does.
+    /// Returns whether the first line has a name, as that of a table does. Other columns may be called `2025` or `0`.
     ///
     /// # Errors
     /// As [`VectorFile::next`].
@@ -203,7 +203,7 @@ impl VectorFile {
         loop {
             match lines.records.next_record().map_err(|fault| fault.within(&self.name))? {
                 Some(record) if record.is_blank() => {}
-                first => return Ok(first.is_some_and(|record| is_header(&record))),
+                first => return Ok(first.is_some_and(|record| has_name(&record))),
             }
         }
     }
@@ -350,6 +350,11 @@ impl DecimalMarks {
 
 /// Checks whether a line has a name and no number. Skipping any other line would give its round to the next one.
 fn is_header(record: &CsvRecord<'_>) -> bool {
+    !record.cells().any(is_number) && has_name(record)
+}
+
+/// Checks whether a cell of a line is neither a number nor a mark that stands for one.
+fn has_name(record: &CsvRecord<'_>) -> bool {
     let is_value = |cell: &str| {
         let is_error = cell.starts_with('#') && cell.ends_with(['!', '?'])
             || cell.starts_with("##") && cell.ends_with('#')
@@ -363,7 +368,7 @@ fn is_header(record: &CsvRecord<'_>) -> bool {
             || is_dash
             || cell.parse().is_ok_and(f64::is_infinite)
     };
-    !record.cells().any(is_number) && !record.cells().all(is_value)
+    record.cells().any(|cell| !is_number(cell) && !is_value(cell))
 }
 
 /// The cells of a line; separators at its end make no values.

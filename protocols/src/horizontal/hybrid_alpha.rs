@@ -43,9 +43,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
     ],
     utility: "Sums are exact, and parties verify them. Each party uploads once per round, and dropouts need no extra \
               round. In each round, every authority sends one promise and one functional key. The scheme determines the key's length.",
-    leakage: "every decrypted sum. Without [privacy], the sums are exact. They reveal each round's model, and the \
+    leakage: "every decrypted sum. Without noise, the sums are exact. They reveal each round's model, and the \
               contributors' joint loss, row count and column means. Two rounds that differ by one party reveal its \
-              row count and, approximately, its update. With [privacy], the noise is at least the job's sigma, even \
+              row count and, approximately, its update. With an epsilon, the noise is at least the job's sigma, even \
               if c colluders and one curious party subtract their shares. If c colluders subtract their own vectors, \
               they see the sum of at least k_min other parties.",
     assumptions: &[

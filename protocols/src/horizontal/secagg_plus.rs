@@ -67,9 +67,9 @@ pub const CARD: SecurityProperties = SecurityProperties {
     utility: "Sums are exact, and nobody holds a decryption key. Each party agrees on a mask with every other party. \
               Above 128 parties, it does so with only some of them. After the contributors are fixed, T parties must \
               answer.",
-    leakage: "every decrypted sum. Without [privacy], the sums are exact. They reveal each round's model, and the \
+    leakage: "every decrypted sum. Without noise, the sums are exact. They reveal each round's model, and the \
               contributors' joint loss, row count and column means. Two rounds that differ by one party reveal its \
-              row count and, approximately, its update. With [privacy], the noise is at least the job's sigma, even \
+              row count and, approximately, its update. With an epsilon, the noise is at least the job's sigma, even \
               if c colluders and one curious party subtract their shares. If c colluders subtract their own vectors, \
               they see the sum of at least k_min other parties.",
     assumptions: &[

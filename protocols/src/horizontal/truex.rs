@@ -60,7 +60,7 @@ pub const CARD: SecurityProperties = SecurityProperties {
     utility: "Decryption is exact. Each party uploads once per round. The first authority and T key holders then send one \
               partial decryption each. Use elgamal for counts, and paillier for wider values in up to about 10^4 \
               coordinates.",
-    leakage: "every decrypted sum. Without [privacy], the sums are exact. With [privacy], the noise is at least \
+    leakage: "every decrypted sum. Without noise, the sums are exact. With an epsilon, the noise is at least \
               sigma, even if c colluders and one curious party subtract their shares. During a decryption, anyone \
               with access to the aggregator can also fetch the contributors' ciphertexts.",
     assumptions: &[

@@ -58,7 +58,7 @@ impl AcceptanceMinimums {
         let (epsilon, delta) = manifest.epsilon_for_owner().unwrap_or((f64::INFINITY, 0.0));
         refused(format!(
             "the job has epsilon {epsilon:.1} at delta {delta:e}, and at most {MOST_EPSILON} is accepted here: let the job add \
-             more noise, or accept more with `--max-epsilon`"
+             more noise, or ask the authority's operator to raise `--max-epsilon`"
         ))
     }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::manifest::Manifest;
+use crate::policy::Unit;
 use crate::workload::{LabelPrivacy, Workload};
 
 /// What protects a party's data in a job from the other members.
@@ -154,7 +155,10 @@ impl Manifest {
         let names = Vec::from_iter(protections.iter().map(Protection::to_string));
         let risks = Vec::from_iter(protections.iter().map(|protection| protection.describe_risk()));
         let is_scoring = matches!(&self.workload, Workload::Vertical(spec) if !spec.needs_target());
-        let epsilon = match self.epsilon_for_owner().filter(|_| !is_scoring) {
+        // The creator only declares how much a row adds to a vector.
+        let is_declared = self.protection() == Protection::Vectors
+            && self.privacy.noise().is_some_and(|noise| noise.unit == Unit::Record);
+        let epsilon = match self.epsilon_for_owner().filter(|_| !is_scoring && !is_declared) {
             Some((epsilon, _)) => format!(", with epsilon {}", (epsilon * 100.0).round() / 100.0),
             None => String::new(),
         };

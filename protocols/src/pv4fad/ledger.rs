@@ -111,7 +111,7 @@ impl ForestLedger {
                 "has other parties, thresholds or limits; use `quorate job create --predict`"
             }
             Some(ledger) if requires_noise && !ledger.has_noise => {
-                "was trained without noise, which is required here; train again with --epsilon"
+                "was trained without noise, which is required here; train again without --exact"
             }
             Some(_) => return Ok(()),
         };

@@ -22,10 +22,11 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     documentation: r"
 Every party attacks the training with rows that were used in it and rows that were not. The attacks use the final model
 alone, and together with earlier models. The table holds
-packed models, so you do not write it by hand. `[privacy]` is rejected. To create the job, run:
+packed models, so you do not write it by hand. The job is exact, so its results can show single rows, and each owner must
+consent. To create it, run:
 
 ```text
-quorate job create --audit model.json --parties 3
+quorate job create --audit model.json --parties 3 --exact
 ```
 
 The table `[audit]` is the same audit.

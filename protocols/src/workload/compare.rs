@@ -19,10 +19,10 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     examples: &[],
     documentation: r"
 The sum counts the rows by score and class for each model, in 20 random groups. The table holds packed models, so you do
-not write it by hand. `[privacy]` is rejected. To create the job, run:
+not write it by hand. The job is exact, so its results can show single rows, and each owner must consent. To create it, run:
 
 ```text
-quorate job create --evaluate old.json --evaluate new.json --parties 3
+quorate job create --evaluate old.json --evaluate new.json --parties 3 --exact
 ```
 ",
 };

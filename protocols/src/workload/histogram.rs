@@ -20,8 +20,8 @@ One round counts the rows in each bin. The job needs no schema and no target, so
 last bin holds missing values, unreadable numbers, and texts that are not in `levels`. Edges and levels are public, so
 do not derive them from the data. The status of the job and `quorate party --allow-job` use the kind `stats`.
 
-With `[privacy]`, the unit must be `record`. Both mechanisms are allowed, and `privacy.clip` is not used. The sensitivity
-is 1, regardless of the number of bins. A noisy count can be negative. Without `[privacy]`, the rules for
+With noise, the unit must be `record`. Both mechanisms are allowed, and `privacy.clip` is not used. The sensitivity
+is 1, regardless of the number of bins. A noisy count can be negative. With `exact = true`, the rules for
 [exact counts](#exact-counts) apply.
 ",
 };
@@ -42,6 +42,7 @@ epsilon = 1.0
 
 const CATEGORY_EXAMPLE: &str = r#"# The exact number of payments of three banks by country.
 title = "payments by country"
+exact = true # no noise, so each owner must consent
 max_parties = 3
 quorum = 3
 

@@ -23,9 +23,9 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
 The job finds settings for a classifier before you train it. Every party tries the same settings by cross-validation on
 its own rows. One sum gives the loss of each setting over all rows. The training's own settings are also tried, and they
 are kept unless others are clearly better. The sum does not reveal the loss of any single party. At least three parties
-must contribute. `[privacy]` is rejected.
+must contribute. The job is exact, so its results can show single rows, and each owner must consent.
 
-To create the job without a file, run `quorate job create --train SCHEMA.toml --parties N --tune`. Then `quorate job
+To create the job without a file, run `quorate job create --train SCHEMA.toml --parties N --tune --exact`. Then `quorate job
 result JOB --next FILE.toml` writes a job file for the training with the best settings.
 ",
 };

@@ -287,7 +287,7 @@ pub struct VerticalSpec {
     pub labels: LabelPrivacy,
     /// Whether parties upload their columns only once. Over five epochs, this halves the traffic. The label holder
     /// keeps the encrypted columns in memory, 8 bytes a value, and the authorities see which positions of the aligned
-    /// order form a batch. Default: `true` from two epochs on, unless the job has `selection`.
+    /// order form a batch. Default: true from two epochs on, unless the job has `selection`.
     #[serde(default)]
     pub static_features: bool,
     /// Whether the parties of two epochs may differ by fewer than `k_min` + `colluders`. The label holder can then

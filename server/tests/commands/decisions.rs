@@ -37,7 +37,10 @@ fn a_decision_binds_every_run_until_its_owner_changes_it() {
             &["BUDGET_SPENT", "its limit is 4", "`quorate party decide --private`"],
         );
     }
-    assert_says(&world.fail("party budget --store bank-0 --limit 9"), &["decided limit is 4"]);
+    assert_says(
+        &world.fail("party budget --store bank-0 --limit 9"),
+        &["the policy's budget is 4"],
+    );
     let small = check_private(&world, 1);
     world.run(&small);
 

@@ -17,7 +17,7 @@ fn one_job_without_options_is_private_and_spends_the_budget_of_all_rows() {
     let said = run_loudly(&world, &format!("job create {TRAIN} {SHORT}"));
     assert_says(&said, &["private, with epsilon 4", "--date"]);
     train(&mut world, &said[..64]);
-    assert_says(&world.run("card bank-0.json"), &["private, with epsilon 4"]);
+    assert_says(&world.run("card bank-0.json"), &["Protection: private", "epsilon 4.000"]);
     let next = check_new(&world, &format!("{TRAIN} --model bayes --epsilon 0.5"));
     for flags in ["", "--data-set other"] {
         let refused = world.fail(&format!("{next} {flags}"));
@@ -34,7 +34,7 @@ fn a_weaker_job_waits_for_each_owners_consent() {
         ("--exact", "exact"),
         ("--sealed", "sealed"),
         ("--model logistic --shared-noise", "shared noise"),
-        ("--model id3 --scheme elgamal", "shared noise"),
+        ("--model id3 --scheme secagg-plus", "shared noise"),
     ] {
         let job = create(&world, &format!("{TRAIN} {flags}"));
         let refused = world.fail(&format!("party --config bank-0.toml --job {job}"));

@@ -112,7 +112,7 @@ fn no_job_file_gets_trees_of_a_retired_edition() {
 #[test]
 fn noise_lets_no_job_past_the_decided_schema() {
     let world = start_with_consent();
-    let head = "title = 'noisy'\nmax_parties = 3\nprivacy = { epsilon = 1.0 }";
+    let head = "title = 'noisy'\nmax_parties = 3\nquorum = 3\nprivacy = { epsilon = 1.0 }";
     world
         .write("noisy.toml", &format!("{head}\nhistogram = {{ column = 'name', levels = ['a'] }}"));
     let refused = world.fail(&check_new(&world, "noisy.toml"));

@@ -46,7 +46,7 @@ fn the_check_of_a_month_and_the_doctor_refuse_what_the_month_refuses() {
         (decide("--private 2"), "--epsilon 1", "its limit is 2"),
         (
             format!(
-                "{}; quorate party budget {store} --data-set 2026-03 --limit 0",
+                "{}; for month in 2026-03 $(date -u +%Y-%m); do quorate party budget {store} --data-set $month --limit 0; done",
                 decide("--private 9")
             ),
             "--epsilon 1",
@@ -85,17 +85,16 @@ fn the_check_of_a_month_compares_the_export_with_the_stored_tables() {
     }
     BANKS.into_iter().for_each(|name| world.ends(name));
     world.run(&format!("{} --check -- --config bank-0.toml", prepare_month(&world, "2026-01")));
-    for name in ["2026-03", "default"] {
-        world.run(&format!("party budget --store bank-0 --data-set {name} --limit 0.05"));
-    }
+    world.run("party budget --store bank-0 --data-set 2026-03 --limit 0.05");
     let cases = [
         ("2026-02", "--sealed", "already supplied as data set \"2026-01\""),
-        // A month without a limit has that of `default`.
-        ("2026-03", "--epsilon 1", "0.05 is allowed here"),
-        ("2026-04", "--epsilon 1", "0.05 is allowed here"),
+        ("2026-03", "--epsilon 1", "its limit is 0.05"),
     ];
     for (name, job_flags, cause) in cases {
         let month = prepare_month(&world, name);
+        if name == "2026-03" {
+            world.run("party decide --store bank-0 --schema s.toml --date day");
+        }
         create(&world, &format!("{trees} --title {name} {job_flags}"));
         let codes = ["--check", ""].map(|check| {
             let done = world.attempt(&format!("{month} {check} -- --config bank-0.toml"));

@@ -126,6 +126,7 @@ async fn a_backup_needs_the_uploads_of_a_running_job() {
     let (job, data) = create_long_sum(&world);
     let config = PartyConfig::new("late", &world.aggregator, world.path("late")).unwrap();
     let late = Party::connect(config.authority(&world.authority)).await.unwrap();
+    late.set_seen_alone(true);
     late.enter(job.parse::<Hex32>().unwrap().into()).await.unwrap();
     let _party = world.spawn("a", &data, &["--job", &job]);
     world.until(|| world.said("a", "submitted"));

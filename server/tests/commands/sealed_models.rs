@@ -132,6 +132,7 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     assert!(!world.path("none.csv").exists());
 
     let card = world.run("card bank-0.json");
+    assert_says(&card, &["Protection: sealed", "rebuild frauds"]);
     assert_says(
         &card,
         &[limits, "Sealed trees store no gains", "## On about", "figures are approximate"],
@@ -141,10 +142,7 @@ fn banks_get_one_sealed_model_and_keep_their_covers() {
     assert_says(&dossier, &[limits, "parties</th><td>about 3", "figures are approximate"]);
     for page in [card, dossier] {
         assert!(!page.contains("sums are exact"), "{page}");
-        assert_says(
-            &page,
-            &["rebuild frauds", "fixed noise on every sum", "splits and values carry noise"],
-        );
+        assert_says(&page, &["fixed noise on every sum", "splits and values carry noise"]);
     }
 
     world.run("log export --store agg --out logs");

@@ -78,8 +78,7 @@ fn only_the_test_program_accepts_a_weak_scheme() {
 
 #[test]
 fn only_the_test_program_allows_any_job_by_a_variable() {
-    let job =
-        "title = 't'\nmax_parties = 3\nexact = true\n[histogram]\ncolumn = 'a'\nedges = [1]\n";
+    let job = "title = 't'\nmax_parties = 3\nquorum = 3\nexact = true\n[histogram]\ncolumn = 'a'\nedges = [1]\n";
     for (program, is_allowed) in [(test_program(), true), (USERS_PROGRAM, false)] {
         let world = SumDeployment::start(program, job);
         world.testbed.write("rows.csv", "a\n1\n");

@@ -4,7 +4,7 @@ use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::portfolio;
-use quorate_tests::testbed::reserve_ports;
+use quorate_tests::testbed::{ANY_JOB, reserve_ports};
 
 use super::*;
 
@@ -53,17 +53,19 @@ fn the_tutorial_and_the_guide_run_as_written() {
 
     let scores = Table::parse(read("scores.csv").as_bytes()).unwrap();
     assert_eq!(scores.header(), ["line", "id", "class", "1"]);
-    assert_eq!((scores.rows(), scores.text(0, 1)), (1000, "p16-1"));
-    let values: Vec<f64> = (0..1000).map(|row| scores.text(row, 3).parse().unwrap()).collect();
+    assert_eq!((scores.rows(), scores.text(0, 1)), (4000, "p1-june-1"));
+    let values: Vec<f64> = (0..4000).map(|row| scores.text(row, 3).parse().unwrap()).collect();
     let positive: Vec<bool> =
-        read("bank-1-june.csv").lines().skip(1).map(|row| row.ends_with(",1")).collect();
+        read("banks/bank-1-june.csv").lines().skip(1).map(|row| row.ends_with(",1")).collect();
     let area = auc(&values, &positive);
     assert!(area > 0.8, "{area}");
 
     let _ports = reserve_ports("guide");
     // The guide leaves it to the reader to stop the servers.
     let guide = extract_script(&read_guide());
-    let script = format!("trap 'kill $servers; wait' EXIT\n{guide}\nquorate job list >jobs.txt");
+    let script = format!(
+        "unset {ANY_JOB}; trap 'kill $servers; wait' EXIT\n{guide}\nquorate job list >jobs.txt"
+    );
     run_script(&script, folder);
     let hash = |name: &str| {
         let model: Value = serde_json::from_str(&read(name)).unwrap();
@@ -73,15 +75,14 @@ fn the_tutorial_and_the_guide_run_as_written() {
     let card = read("model-card.md");
     assert!(card.contains("| bank\\-3 |") || card.contains("| bank-3 |"), "{card}");
     assert!(card.contains("Predicts fraud (0, 1)") && card.contains("- AUC: 0."), "{card}");
-    assert!(card.contains("Protection: private") && !card.contains("rebuild"), "{card}");
-    let is_private =
-        |name: &str| ModelFile::read(&folder.join(name)).unwrap().workload.has_private_trees();
-    assert!(is_private("model.json"));
+    assert!(!card.contains("can rebuild the rows of a rare class"), "{card}");
+    let is_sealed = |name: &str| ModelFile::read(&folder.join(name)).unwrap().workload.is_sealed();
+    assert!(is_sealed("model.json"));
     let jobs = read("jobs.txt");
     assert!(jobs.lines().count() > 5, "{jobs}");
     assert!(jobs.lines().skip(1).all(|job| job.contains(" done ")), "{jobs}");
     assert_ne!(hash("updated.json"), hash("model.json"));
-    assert!(is_private("updated.json"));
+    assert!(is_sealed("updated.json"));
 }
 
 /// Only one bank has new rows next month. The others' are the same, and they take part all the same.

@@ -18,7 +18,8 @@ pub(super) fn copy_examples() -> Testbed {
     for entry in Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples").read_dir().unwrap()
     {
         let entry = entry.unwrap();
-        if entry.path().extension().is_some_and(|ending| ending == "csv") {
+        let is_table = entry.path().extension().is_some_and(|ending| ending == "csv");
+        if is_table || entry.file_name() == "loans.schema" {
             std::fs::copy(entry.path(), world.folder().join(entry.file_name())).unwrap();
         }
     }

@@ -20,7 +20,7 @@ fn manifest(workload: Workload) -> Manifest {
     let name = |text| Name::new(text).unwrap();
     let (verify, exchange) = (VerifyKey([1; 32]), ExchangeKey([1; 32]));
     let authority = AuthorityKey { name: name("notary"), epoch: 2, verify, exchange };
-    let spec = JobSpec::of_workload("card <fraud>", 3, workload);
+    let spec = JobSpec { exact: Some(true), ..JobSpec::of_workload("card <fraud>", 3, workload) };
     spec.into_manifest(name("t"), VerifyKey([9; 32]), vec![authority], [7; 16]).unwrap()
 }
 

@@ -77,9 +77,10 @@ impl Gate<'_> {
         }
     }
 
-    /// Returns whether the party joined the job before its store had a policy.
+    /// Returns whether the party joined the job before its store had the default policy. A decision binds such a job too.
     async fn is_earlier(&self, job: &Manifest) -> Result<bool, PartyError> {
-        Ok(is_earlier_job(self.store, &job.hash().to_string()).await?)
+        let is_undecided = self.owner.decision().is_none();
+        Ok(is_undecided && is_earlier_job(self.store, &job.hash().to_string()).await?)
     }
 
     /// Returns which budgets pay for a job, and how much.

@@ -99,6 +99,10 @@ pub(super) async fn admit(
 
 async fn judge(party: &PartyCore, manifest: &Manifest) -> Result<(), PartyError> {
     let (owner, trusted) = (party.rules_for(manifest), party.trusted());
+    if !owner.allows_any_job() && (party.noise_seed.is_some() || party.replayable) {
+        let why = "the store's policy forbids the insecure flags; remove them";
+        return Err(PartyError::Config(why.to_owned()));
+    }
     let mut gate = Gate::of(party, &owner, &trusted, manifest);
     let mut minima;
     if party.finished.contains(&manifest.hash().into()) {

@@ -69,11 +69,11 @@ Every class has the same influence on the bins. With two classes, 32 of 64 bins 
 that many rows share gets its own bin.
 
 The sums describe nodes and bins with few rows, and two sums that differ by one party reveal that party's contribution.
-Without `[privacy]`, the rules for [exact counts](#exact-counts) therefore apply. Every party of the job must contribute
+With `exact = true`, the rules for [exact counts](#exact-counts) therefore apply. Every party of the job must contribute
 to every sum, and there must be at least `colluders` + 3 parties.
 
-With `[privacy]`, the unit must be `record` and the mechanism must be `gaussian`. If the trees cannot be
-[private](privacy.md#private-trees), use `splits = "random"`, a `learning_rate` of 0.3 and an `l2` of about 50.
+With noise, the unit must be `record` and the mechanism must be `gaussian`. With `shared_noise = true`, whose epsilon
+holds only if few members collude, use `splits = "random"`, a `learning_rate` of 0.3 and an `l2` of about 50.
 
 Training again on unchanged tables with other settings reveals more about how the rows lie between two splits. Search
 for settings with [`[tune]`](#tune) first.
@@ -653,9 +653,7 @@ impl Summed for BoostSpec {
             return Some("a job with noise cannot use a sketch; set sketch = false");
         }
         if self.held_out_permille > 0 {
-            return Some(
-                "counts of validation rows carry no noise; remove validation_fraction or [privacy]",
-            );
+            return Some("counts of validation rows carry no noise; remove validation_fraction");
         }
         if self.pair_bits > 0 {
             return Some("with noise each sum needs its own word; set pair_bits = 0");

@@ -258,7 +258,12 @@ fn old_copies_yield_sketches_and_can_be_erased() -> Result<()> {
         }
         ensure!(fleet.0.log("training-0").contains(said), "{said}");
     }
-    ensure!(fleet.0.run(&format!("party erase-copies {customer}")).contains("copies erased: 1"));
+    ensure!(
+        fleet
+            .0
+            .run(&format!("party erase-copies {customer} --abandon-jobs"))
+            .contains("copies erased: 1")
+    );
     ensure!(fleet.0.run("party list-copies --store party-training-0").contains("no table copies"));
 
     // The sketches tell the same table from a changed one.
@@ -310,6 +315,14 @@ fn go_on(format: impl Display, chosen: impl Fn(&FleetJob) -> bool) -> Result<()>
     ensure!(!jobs.is_empty(), "no job is left");
     let (ending, jobs): (Vec<FleetJob>, Vec<FleetJob>) =
         jobs.into_iter().partition(|job| find_reason(&format, job).is_some());
+    if format == "6-aligning" {
+        // A party has not joined a job, and has paid nothing, until its rows are aligned.
+        for party in 0..3 {
+            fleet.0.run(&format!(
+                "party decide --store party-vertical-{party} --private 9 --vertical"
+            ));
+        }
+    }
     fleet.services();
     for job in &ending {
         let outcome = fleet.wait_for_outcome(job)?;

@@ -412,7 +412,7 @@ impl<'a> LocalJob<'a> {
             let party = passive.find(|party| *party.me == block.party)?;
             Some(party.score_noise_seed(position.0))
         }));
-        let noise = BatchNoise { labels: &label_seed, scores: &score_seeds, positions: rows };
+        let noise = BatchNoise { labels: &label_seed, scores: &score_seeds, positions: &numbers };
         Ok(joined.step(models, &numbers, &noise)?)
     }
 

@@ -287,7 +287,7 @@ fn noise_lets_no_job_past_the_schema_file() {
         ("histogram = { column = 'fraud', levels = ['yes'] }".to_owned(), ""),
         ("histogram = { column = 'name', levels = ['a'] }".to_owned(), "column \"name\""),
         (trees(TARGET, whole), ""),
-        (trees(TARGET, "min = 36, max = 38"), "\"amount\" twice, or not as"),
+        (trees(TARGET, "min = 6, max = 8"), "\"amount\" twice, or not as"),
         (trees(channel, whole), "not the target"),
     ] {
         let said = find_objection(&allow_sealed(), &make_job(&format!("{NOISE}\n{table}")));
