@@ -796,7 +796,8 @@ mod tests {
             ("1,2\n3,4\n", "has 2 lines"),
             ("1,2\n3,4,5\n6,7\n", "line 2 has 3 values"),
             ("1,2\n3,4\n5,-101\n", "line 3: -101"),
-            ("1,b\n1,2\n3,4\n5,6\n", "line 1 has \"b\""),
+            ("1,2\n1,b\n5,6\n", "line 2 has \"b\""),
+            ("1,b\n1,2\n3,4\n5,6\n", TABLE_AS_VECTORS),
             ("1,2\n3,4\n1,2\n", "lines 1 and 3"),
             // The limit decides about nothing else.
             ("1,200\n3,4\n1,200\n", "lines 1 and 3"),
