@@ -42,12 +42,12 @@ pub struct PolicyChange {
 }
 
 impl PolicyChange {
-    /// Changes the policy of a store, with an audit event, and returns it.
-    ///
-    /// # Errors
-    /// If the settings contradict each other or what the rows have paid; failures of the store.
-    #[doc(hidden)]
-    pub async fn apply(&self, store: &Store) -> anyhow::Result<Option<Decision>> {
+    /// Implements [`PolicyChange::apply`].
+    pub(crate) async fn write(
+        &self,
+        store: &Store,
+        has_sealed_trainings: bool,
+    ) -> anyhow::Result<Option<Decision>> {
         upgrade_policy(store).await?;
         let before = Decision::load(store).await?;
         let mut after = self.amend(before.as_ref(), find_default_budget(store).await?)?;
@@ -55,7 +55,7 @@ impl PolicyChange {
             let summary = |after: Option<&_>| {
                 format!("from {} to {}", summarise(before.as_ref()), summarise(after))
             };
-            Decision::replace(store, after.as_mut(), summary).await?;
+            Decision::replace(store, after.as_mut(), has_sealed_trainings, summary).await?;
         }
         Ok(after)
     }

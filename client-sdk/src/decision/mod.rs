@@ -29,13 +29,14 @@ pub(crate) use self::upgrade::is_earlier_job;
 pub use self::upgrade::{find_default_budget, peek_default_budget, upgrade_policy};
 use crate::accountant::Accountant;
 use crate::machine::log_line;
-use crate::party::{DEFAULT_DATA_SET, PartyError};
+use crate::party::PartyError;
 use crate::retiring::list_job_ids;
 use crate::schema_file::SchemaDocument;
 use crate::store::{Batch, Store, StoreError, folder};
 use crate::table::{DateOrder, OwnColumns, ReadOptions};
-use crate::table_memory::count_trainings;
 
+/// The account of a party that keeps one for all its data.
+pub const DEFAULT_DATA_SET: &str = "default";
 /// Kind of the record of a [`Decision`], in JSON.
 const DECISION: &str = "decision";
 /// Kind of the record with the newest [`MonthlyBudgets`] and the number of jobs before them, in JSON. A withdrawal leaves it.
@@ -140,6 +141,7 @@ impl Decision {
     async fn replace(
         store: &Store,
         mut decision: Option<&mut Self>,
+        has_sealed_trainings: bool,
         summary: impl FnOnce(Option<&Self>) -> String,
     ) -> Result<(), PartyError> {
         let (record, jobs) =
@@ -155,7 +157,7 @@ impl Decision {
             let is_same = |old: &MonthlyBudgets| {
                 old.column == new.column && old.order.is_none_or(|own| Some(own) == new.order)
             };
-            let has_spent = !count_trainings(store).await?.is_empty()
+            let has_spent = has_sealed_trainings
                 || Accountant::spent(store, OWNER_DELTA).await?.iter().any(|own| own.rho > 0.0);
             let jobs_before = match &dated {
                 Some((old, before)) if is_same(old) => *before,
@@ -393,7 +395,7 @@ mod tests {
             since: "2020-01".to_owned(),
         };
         let mut decision = Decision { months: Some(months), ..Decision::private(4.0) };
-        Decision::replace(store, Some(&mut decision), |_| String::new()).await
+        Decision::replace(store, Some(&mut decision), false, |_| String::new()).await
     }
 
     /// Returns a store that was restored in January 2020, after its owner had named these `columns` in turn.

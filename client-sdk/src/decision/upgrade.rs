@@ -8,7 +8,8 @@ use quorate_protocols::wire::{decode_own, encode};
 use quorate_runtime::internal::{find_restore_time, list_limits};
 
 use super::DECISION;
-use crate::party::{JOB_MACHINES, PartyError};
+use crate::party::PartyError;
+use crate::retiring::list_job_ids;
 use crate::store::{Batch, Store, StoreError, folder};
 
 /// Kind of the record with the budget of the default policy. A store that has it is upgraded.
@@ -54,10 +55,8 @@ pub async fn upgrade_policy(store: &Store) -> Result<(), PartyError> {
     let mut batch = Batch::new().put_record(DEFAULT_BUDGET, "", encode(&budget));
     // A stored policy still stops what it stopped.
     if store.get_record(DECISION, "").await?.is_none() {
-        for kind in JOB_MACHINES {
-            for job in store.list_machines(kind).await? {
-                batch = batch.put_record(EARLIER_JOB, &job, Vec::new());
-            }
+        for job in list_job_ids(store).await? {
+            batch = batch.put_record(EARLIER_JOB, &job, Vec::new());
         }
     }
     Ok(store.commit(batch).await?)

@@ -76,6 +76,7 @@ pub(crate) mod vertical;
 mod waiting;
 pub(crate) mod worse_model;
 
+pub use crate::decision::DEFAULT_DATA_SET;
 pub use config::PartyConfig;
 pub use data::{DataSource, PartyData, reads_first};
 pub(crate) use discovery::JOB_MACHINES;
@@ -89,7 +90,7 @@ pub use quorate_models::internal::PaymentScore;
 pub use quorate_protocols::pv4fad::QueryAnswer;
 pub(crate) use records::MACHINE;
 pub use rounds::{Mean, Rounds};
-pub use state::{DEFAULT_DATA_SET, Party};
+pub use state::Party;
 pub use vertical::VerticalFinished;
 pub(crate) use vertical::parts::list_vertical_models;
 pub use vertical::trees::VerticalTreesFinished;

@@ -16,6 +16,8 @@ use crate::decision::{
     find_default_budget,
 };
 use crate::schema_file::SchemaDocument;
+use crate::store::Store;
+use crate::table_memory::count_trainings;
 
 /// Everything that decides which jobs a party accepts. The fields are the flags of one run, and the
 /// methods add the store's policy, which no flag loosens.
@@ -161,6 +163,18 @@ impl OwnerRules {
             is_decided: self.decided_schema.is_some(),
             months: months.transpose()?.flatten(),
         })
+    }
+}
+
+impl PolicyChange {
+    /// Changes the policy of a store, with an audit event, and returns it.
+    ///
+    /// # Errors
+    /// If the settings contradict each other or what the rows have paid; failures of the store.
+    #[doc(hidden)]
+    pub async fn apply(&self, store: &Store) -> anyhow::Result<Option<Decision>> {
+        let has_sealed_trainings = !count_trainings(store).await?.is_empty();
+        self.write(store, has_sealed_trainings).await
     }
 }
 

@@ -35,9 +35,6 @@ use crate::vectors::EngineError;
 
 pub(super) const AGGREGATOR: &str = "the aggregator";
 
-/// The account of a party that keeps one for all its data.
-pub const DEFAULT_DATA_SET: &str = "default";
-
 /// Clocks further apart than this are reported.
 const MAX_SKEW_MS: u64 = 30_000;
 

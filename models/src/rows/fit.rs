@@ -198,7 +198,7 @@ fn list_remarks(summary: &ReadSummary, workload: &Workload, schema: &Schema) -> 
     notes.extend(summary.first_fault.as_ref().map(|first| left_out(all - counted, all, first)));
     let mut remarks: Vec<Remark> = notes.into_iter().map(Remark::warning).collect();
     // All numbers are small beside the widened ranges of private rules.
-    if !matches!(workload.whole(), Workload::Boost(trees) if trees.has_rules()) {
+    if !has_rules(workload) {
         remarks.extend(doubt_reaches(schema, summary.reaches.clone()));
     }
     remarks.extend(warn_of_merged_levels(workload));
@@ -353,6 +353,11 @@ pub(crate) fn readable_rows(table: &Table, columns: &[Column]) -> Result<Vec<usi
     }
     let can_read = |row: &usize| readers.iter_mut().all(|reader| reader.read(*row).is_ok());
     Ok((0..table.rows()).filter(can_read).collect())
+}
+
+/// Returns whether a workload trains private rules, whose ranges are widened.
+pub(crate) fn has_rules(workload: &Workload) -> bool {
+    matches!(workload.whole(), Workload::Boost(trees) if trees.has_rules())
 }
 
 #[cfg(test)]

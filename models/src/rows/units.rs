@@ -21,6 +21,10 @@ pub(crate) const LEAST_ROWS: usize = 100;
 /// power of two above the largest number that the parties had.
 const LEAST_REACH: f64 = 0.01;
 
+/// What [`doubt_reaches`] says of a column.
+pub(crate) const SMALL_NUMBERS: &str = "all numbers are below a hundredth of the largest values that the model expects. If \
+                                        your file uses a different unit, declare it in your schema file (`units`)";
+
 /// How far the numbers of a column reach, as a share of its range.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Reach {
@@ -64,9 +68,9 @@ pub(crate) fn doubt_reaches(schema: &Schema, reaches: Vec<Reach>) -> Vec<Remark>
         // Around another middle, small numbers are beyond the range.
         *offset == 0.0 && reach.rows >= LEAST_ROWS && reach.largest < LEAST_REACH
     });
-    let what = "all numbers are below a hundredth of the largest values that the model expects. If \
-                your file uses a different unit, declare it in your schema file (`units`)";
-    small.map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, what)).collect()
+    small
+        .map(|((name, _), _)| Remark::of_column(RemarkKind::SmallNumbers, name, SMALL_NUMBERS))
+        .collect()
 }
 
 /// Returns whether a column has lost so many values that its units or spellings are probably wrong.

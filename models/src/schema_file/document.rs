@@ -17,6 +17,7 @@ use super::ranges::{lacks_range, widen_column};
 use super::{PartySchema, lacks_levels, read_text};
 use crate::error::LearnError;
 use crate::rows::expected::{Expectations, list_expected};
+use crate::rows::fit::has_rules;
 use crate::rows::roles::{find_aimed_role, keeps_weight};
 use crate::table::keys::KeyRule;
 use crate::table::sketch::RowSelection;
@@ -245,7 +246,7 @@ impl SchemaDocument {
         }
         // A histogram cuts its column into bins of its own, and an evaluation keeps its model's.
         let keeps_kind = is_new && !workload.fills_gaps() && rows.has_target();
-        let has_rules = matches!(workload.whole(), Workload::Boost(trees) if trees.has_rules());
+        let has_rules = has_rules(workload);
         let fits = |job: &Column, own: &Column| {
             // Other parties' files supply what this one could not show.
             let is_open = lacks_range(&own.kind) || lacks_levels(&own.kind);

@@ -224,7 +224,7 @@ fn an_error_names_the_file_and_keeps_the_old_model() {
             "reversed.csv: column fraud: 550 of 600 labels",
         ),
         ("a.csv --schema a.toml --exact --depth 99", "depth is 99"),
-        ("a.csv b.csv --target fraud --sealed", "boosted trees need three banks"),
+        ("a.csv b.csv --target fraud --sealed", "sealed and exact trees need three banks"),
         // This one fails in its party, while the others wait.
         ("a.csv other.csv c.csv --schema a.toml", "other.csv: no column \"amount\""),
     ] {

@@ -49,7 +49,7 @@ use crate::remark::{OmittedColumn, Remark, RemarkKind};
 use crate::rows::data::{Dataset, UnusableValues};
 use crate::rows::expected::Expectations;
 use crate::rows::fit::Fitted;
-use crate::rows::units::is_mostly_lost;
+use crate::rows::units::{SMALL_NUMBERS, is_mostly_lost};
 use crate::schema_file::describe::infer_schema_file;
 use crate::schema_file::inference::infer::Hints;
 use crate::schema_file::{PartySchema, SchemaDocument};
@@ -130,7 +130,12 @@ pub fn adapt(
         return Err(LearnError::Data(why.to_owned()));
     }
     let shared = find_trees(joint)?;
-    let mut warn = |text| tell(AdaptEvent::Warning(text));
+    let mut warn = |text: String| {
+        // All numbers are small beside the widened ranges of private rules.
+        if !(shared.has_rules() && text.contains(SMALL_NUMBERS)) {
+            tell(AdaptEvent::Warning(text));
+        }
+    };
     let read = |origin, warn: &mut dyn FnMut(String)| {
         let (table, warnings) =
             input.schema.read_table(origin, input.options.clone(), &shared.schema.target, None)?;
