@@ -212,6 +212,11 @@ pub(crate) async fn check_stores(
         let plaintexts = log.store.list_records("plaintext", "").await?;
         for job in jobs {
             let key = authority.only_key(job, "key.made")?;
+            // Three banks suffice, so a slow one can miss the whole job.
+            let steps = ["key.accepted", "share.bound", "round.entered"];
+            if steps.iter().all(|what| log.bodies(job, what).is_empty()) {
+                continue;
+            }
             ensure!(log.only_key(job, "key.accepted")? == key, "{}: another key", log.name);
             let bound = log.rounds(job, "share.bound");
             let once: BTreeSet<u64> = bound.iter().copied().collect();
