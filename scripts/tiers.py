@@ -43,6 +43,9 @@ FULL = [
     "--features=quorate-python/test-switches",
     f"--target-dir={TARGET / 'full'}",
     "--config=build.rustc-workspace-wrapper='clippy-driver'",
+    # All tiers together spend longer in these crates than it takes to optimise them. The demo does not.
+    "--config=profile.dev.package.quorate-models.opt-level=2",
+    "--config=profile.dev.package.quorate-protocols.opt-level=2",
 ]
 
 
