@@ -390,10 +390,11 @@ impl BinnedBlock {
     /// Most rows of a common class do not enter exact trees, because their slopes are 0 after rounding. A row of weight 0 takes the
     /// same way as the others, so that time does not show it.
     fn list_words<const W: usize>(&self, spec: &BoostSpec, slopes: &[RowSlopes]) -> RowWords<W> {
-        let (is_sealed, row_bits) = (spec.is_sealed(), count_row_bits(spec));
+        let is_sealed = spec.is_sealed();
+        let row_bits = if is_sealed { count_row_bits(spec) } else { 0 };
         let is_entered =
             if is_sealed { vec![true; slopes.len()] } else { find_sloped_rows(slopes) };
-        if is_sealed && W == 2 && self.weights.is_empty() {
+        if W == 2 && self.weights.is_empty() {
             let mut words = vec![[0; W]; slopes.len()];
             pack_rows(
                 words.as_flattened_mut().as_chunks_mut().0,
@@ -412,7 +413,7 @@ impl BinnedBlock {
         let pack = |[g, h]: [i64; 2], once: i64| {
             let all = match W {
                 1 => [pair([g, h]), 0, 0],
-                2 if is_sealed => [g, h << row_bits | once & i64::from(row_bits > 0), 0],
+                2 => [g, h << row_bits | once & i64::from(row_bits > 0), 0],
                 _ => [g, h, once],
             };
             core::array::from_fn(|word| all[word])
