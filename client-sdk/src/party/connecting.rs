@@ -149,7 +149,7 @@ impl PartySettings {
             aggregator: aggregator.verify.into(),
             authorities: TrustedAuthorities::new(policy, trusted),
             rules: RwLock::new(Arc::new(rules)),
-            ledgers: Arc::new(ledgers),
+            ledgers: Arc::new(ledgers.requiring_terms()),
             data_set,
             counting: tokio::sync::Mutex::default(),
             table_turn: Arc::default(),

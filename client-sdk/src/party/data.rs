@@ -29,7 +29,6 @@ use quorate_protocols::workload::{
 use super::admission::admit;
 use super::admission::table::TableCheck;
 use super::finding::TableFinding;
-use super::own_checks::reject_repeating_identifier;
 use super::payments::limits::warn_of_sample;
 use super::{NetworkTask, Party, PartyError, PartyEvent, PaymentsPart};
 
@@ -123,7 +122,6 @@ impl Party {
     /// # Errors
     /// What keeps the party from the job, with the line or the column; those of [`Party::join`].
     pub async fn bring(&self, job: Hash, source: DataSource) -> anyhow::Result<PartyData> {
-        reject_repeating_identifier(self, job, &source).await?;
         self.bring_input(job, source).await.map(Into::into)
     }
 

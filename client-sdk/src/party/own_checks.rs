@@ -5,13 +5,13 @@
 
 use quorate_crypto::merkle::Hash;
 use quorate_models::internal::{LabelCheck, find_repeating_identifier};
-use quorate_protocols::job::{Manifest, Outcome};
+use quorate_protocols::job::{Manifest, Outcome, Protection};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::workload::Workload;
 
 use super::admission::table::TableCheck;
 use super::finding::TableFinding;
-use super::owner_rules::{OwnerRules, find_rules};
+use super::owner_rules::OwnerRules;
 use super::{
     DataSource, Party, PartyError, PaymentsFinished, VerticalFinished, VerticalTreesFinished,
     off_thread, payments,
@@ -99,8 +99,9 @@ pub async fn find_table_fault(
     let (reading, labels) =
         (rules.to_reading()?, rules.own_schema().and_then(|own| LabelCheck::of(own)));
     let schema = rules.own_schema().cloned();
-    // Such a party checks its table before it knows a job.
-    let awaits_payments = rules.auto_join && rules.allows_payments();
+    // Such a party does not know its job yet. If it gets one over the table, `TableCheck` stops it.
+    let allows_payments = rules.allows_any_job() || rules.consents_to(Protection::Payments);
+    let awaits_payments = rules.auto_join && allows_payments;
     reading.apply(&mut source.options, &mut source.own);
     off_thread(move || {
         if !has_header(&source) {
@@ -115,13 +116,8 @@ pub async fn find_table_fault(
         }
         if schema.is_none()
             && !(awaits_payments && is_payments_file(&table))
-            && let Some(found) = find_repeating_identifier(&table, &[])
+            && let Some(text) = describe_repeating_identifier(&table)
         {
-            let text = format!(
-                "{found}. Nothing was sent. Pass your schema file with --schema. Infer it with --customer {0}, so that epsilon \
-                 covers all rows of a customer, or with --ignore {0}, so that it covers only single rows",
-                found.column
-            );
             return Some(TableFault { cause: TableFault::REPEATING_IDENTIFIER, text });
         }
         if let Some(fault) = schema.and_then(|own| own.find_other_numbers(&table)) {
@@ -142,22 +138,14 @@ pub async fn find_table_fault(
     .await
 }
 
-/// Fails if an identifier repeats in the table for a `job`, and no schema file says whether it names the customers.
-pub(super) async fn reject_repeating_identifier(
-    party: &Party,
-    job: Hash,
-    source: &DataSource,
-) -> Result<(), PartyError> {
-    let rules = find_rules(party, &job);
-    if rules.allows_any_job() || rules.own_schema().is_some() {
-        return Ok(());
-    }
-    match find_table_fault(source.clone(), &rules).await? {
-        Some(fault) if !fault.binds_every_job() && fault.binds(party, job.into()).await? => {
-            Err(PartyError::Config(fault.text))
-        }
-        _ => Ok(()),
-    }
+/// Describes an identifier that repeats in a table without a schema file, and the remedy.
+pub(super) fn describe_repeating_identifier(table: &Table) -> Option<String> {
+    let found = find_repeating_identifier(table, &[])?;
+    Some(format!(
+        "{found}. Nothing was sent. Pass your schema file with --schema. Infer it with --customer {0}, so that epsilon \
+         covers all rows of a customer, or with --ignore {0}, so that it covers only single rows",
+        found.column
+    ))
 }
 
 /// Implements [`Party::preview`].

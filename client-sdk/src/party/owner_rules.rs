@@ -82,10 +82,9 @@ impl OwnerRules {
         self.decision.as_ref().is_some_and(Decision::allows_any_job)
     }
 
-    /// Returns whether the policy allows payments jobs.
-    pub(super) fn allows_payments(&self) -> bool {
-        self.allows_any_job()
-            || self.decision().is_some_and(|own| own.consents.contains(&Protection::Payments))
+    /// Returns whether the owner has stored a standing consent to this protection.
+    pub(super) fn consents_to(&self, protection: Protection) -> bool {
+        self.decision().is_some_and(|decision| decision.consents.contains(&protection))
     }
 
     /// Returns the protections of a job that the policy does not allow.

@@ -17,7 +17,7 @@ use quorate_protocols::machine::Output;
 use quorate_protocols::policy::{
     BudgetAccount, Charge, JobCharges, MOST_EPSILON, OWNER_DELTA, PrivacyBudget, Spent,
 };
-use quorate_protocols::rejection::Rejection;
+use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Name, decode_own, encode};
 use tokio::sync::{Mutex, MutexGuard};
 
@@ -52,6 +52,8 @@ pub struct Accountant {
     terms: std::sync::Mutex<BTreeMap<Hash, ChargeTerms>>,
     /// Whether the default limit also binds the labels of vertical jobs.
     requires_noise: bool,
+    /// Whether only jobs with terms can be charged.
+    requires_terms: bool,
 }
 
 /// Why a step was not charged.
@@ -74,6 +76,14 @@ impl Accountant {
     #[must_use]
     pub fn new(limit: Option<f64>, data_set: Option<Name>) -> Self {
         Self { limit, data_set, ..Self::default() }
+    }
+
+    /// Returns ledgers that reject every charge of a job that is not [bound](Self::bind) to terms. A party's budgets are part of
+    /// these terms, so no job can get past them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn requiring_terms(self) -> Self {
+        Self { requires_terms: true, ..self }
     }
 
     /// The owner's own limit.
@@ -105,12 +115,19 @@ impl Accountant {
     /// Charges a job's further rounds on these terms, for as long as this value lives.
     #[doc(hidden)]
     pub fn bind(&self, job: Hash, terms: ChargeTerms) {
+        self.terms.lock().unwrap_or_else(PoisonError::into_inner).insert(job, terms);
+    }
+
+    /// Charges the rounds that a protocol books under its own `alias` on the terms of their `job`, if that has any.
+    #[doc(hidden)]
+    pub fn bind_alias(&self, alias: Hash, job: &Hash) {
         let mut all = self.terms.lock().unwrap_or_else(PoisonError::into_inner);
-        if terms == ChargeTerms::default() {
-            all.remove(&job);
-        } else {
-            all.insert(job, terms);
-        }
+        let terms = all.get(job).cloned();
+        all.extend(terms.map(|terms| (alias, terms)));
+    }
+
+    fn has_terms(&self, charge: &Charge) -> bool {
+        self.terms.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&charge.job)
     }
 
     fn find_terms(&self, charge: &Charge) -> ChargeTerms {
@@ -149,6 +166,10 @@ impl Accountant {
         book: &mut BudgetEntry,
         charge: &Charge,
     ) -> Result<(), BudgetError> {
+        if self.requires_terms && !self.has_terms(charge) {
+            let why = "the owner's rules have not priced this job; join it again";
+            return Err(Rejection::new(Code::BudgetSpent, why).into());
+        }
         let terms = self.find_terms(charge);
         let charge = terms.price(charge);
         let charged = match terms.budgets.iter().find(|budget| budget.name == book.name) {
@@ -425,7 +446,6 @@ fn charges(bytes: &[u8]) -> Result<JobCharges, StoreError> {
 mod tests {
     use quorate_crypto::merkle::Hash;
     use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
-    use quorate_protocols::rejection::Code;
 
     use super::*;
 
@@ -453,6 +473,17 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
         (dir, store)
+    }
+
+    #[tokio::test]
+    async fn a_party_charges_no_job_that_its_rules_have_not_priced() {
+        let (_dir, store) = store().await;
+        let accountant = Accountant::new(None, None).requiring_terms();
+        let round = [Out::Charge(charge(0, 0, 1.0))];
+        assert_eq!(settle(&accountant, &store, &round).await.unwrap_err().code, Code::BudgetSpent);
+        assert!(Accountant::spent(&store, 1e-6).await.unwrap().is_empty());
+        accountant.bind(Hash([0; 32]), ChargeTerms::default());
+        settle(&accountant, &store, &round).await.unwrap();
     }
 
     /// Settles and commits, as a driver does.

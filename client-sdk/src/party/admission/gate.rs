@@ -43,7 +43,9 @@ impl Gate<'_> {
     /// Binds the job to its price, and fails unless the `rules` accept it.
     pub(super) async fn judge(&self, rules: &[Rule], job: &Manifest) -> Result<(), PartyError> {
         self.owner.to_reading()?;
-        self.accountant.bind(job.hash(), self.find_terms(job).await?);
+        if job.account().is_some() {
+            self.accountant.bind(job.hash(), self.find_terms(job).await?);
+        }
         let mut stored = self.describe_resumed();
         stored.has_joined = self.store.has_machine(&job.hash().to_string()).await?;
         stored.is_new = !stored.has_joined;
@@ -86,9 +88,6 @@ impl Gate<'_> {
     /// Returns which budgets pay for a job, and how much.
     pub(super) async fn find_terms(&self, job: &Manifest) -> Result<ChargeTerms, PartyError> {
         let limit_to = |epsilon| ChargeTerms { default_limit: epsilon, ..ChargeTerms::default() };
-        if job.account().is_none() {
-            return Ok(ChargeTerms::default());
-        }
         let Some(rows) = self.owner.list_budgets()? else {
             return Ok(limit_to(Some(f64::INFINITY)));
         };
@@ -174,7 +173,7 @@ async fn find_excess_of_noise(
 pub async fn check_month(owner: &OwnerRules, store: &Store) -> Result<(), PartyError> {
     owner.to_reading()?;
     let Some(budgets) = owner.list_budgets()? else { return Ok(()) };
-    if owner.decision().is_some_and(|decision| decision.consents.contains(&Protection::Sealed)) {
+    if owner.consents_to(Protection::Sealed) {
         let excess = find_excess_of_trainings(owner, store, 1).await?;
         return excess.map_or(Ok(()), |why| Err(why.into()));
     }

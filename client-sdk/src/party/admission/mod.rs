@@ -158,8 +158,7 @@ impl JoinedJob<'_> {
         let (owner, store) = (self.party.rules_for(&self.manifest), &self.party.store);
         let workload = &self.manifest.workload;
         let has_customers = owner.own_schema().is_some_and(|own| own.find_customer().is_some());
-        let lacks_consent =
-            owner.decision().is_some_and(|own| !own.consents.contains(&Protection::Vectors));
+        let lacks_consent = owner.decision().is_some() && !owner.consents_to(Protection::Vectors);
         let needs_reader = workload.schema().is_some()
             && (lacks_consent || workload.has_private_trees() && has_customers);
         if !needs_reader

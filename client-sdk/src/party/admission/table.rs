@@ -19,7 +19,7 @@ use crate::api::Hex32;
 use crate::learn::LearnError;
 use crate::party::data::{JobInput, NoColumn};
 use crate::party::finding::TableFinding;
-use crate::party::own_checks::read_table;
+use crate::party::own_checks::{describe_repeating_identifier, read_table};
 use crate::party::owner_rules::OwnerRules;
 use crate::party::payments::kept::foretell;
 use crate::party::payments::rules::load_rules;
@@ -70,6 +70,7 @@ impl<'a> TableCheck<'a> {
 
     /// Checks the rows, and returns them as the job wants them.
     pub(in crate::party) async fn read_rows(self) -> anyhow::Result<(JobInput, Vec<TableFinding>)> {
+        self.check_identifiers().await?;
         self.check_scaling().await?;
         self.check_roles().await?;
         let Self { party, owner, manifest, source } = self;
@@ -118,7 +119,7 @@ pub async fn check_month_table(
     let month = PlannedMonth {
         name: owner.data_set()?.to_string(),
         reading: owner.to_reading()?,
-        has_noise: owner.decision().is_some_and(|own| !own.consents.contains(&Protection::Sealed)),
+        has_noise: owner.decision().is_some() && !owner.consents_to(Protection::Sealed),
         is_seen_alone: owner.is_seen_alone(),
     };
     month.reading.apply(&mut source.options, &mut source.own);
@@ -171,6 +172,19 @@ async fn lacks_column(source: &DataSource, name: &str) -> Result<bool, PartyErro
 }
 
 impl TableCheck<'_> {
+    /// Rejects a job over a table in which an identifier repeats, unless a schema file says whether it names the customers.
+    async fn check_identifiers(&self) -> Result<(), PartyError> {
+        let Self { owner, manifest, source, .. } = self;
+        let is_declared = owner.allows_any_job() || owner.own_schema().is_some();
+        if is_declared || manifest.workload.schema().is_none() {
+            return Ok(());
+        }
+        let source = source.clone();
+        let find = move || describe_repeating_identifier(&read_table(&source, []).ok()?);
+        let fault = off_thread(find).await?;
+        fault.map_or(Ok(()), |why| Err(Rejection::new(Code::PartyLeft, why).into()))
+    }
+
     /// Rejects a job that opens sums, if its weight or date column fits neither the owner's schema file nor earlier jobs.
     ///
     /// # Security

@@ -177,6 +177,7 @@ impl<'a> KeyedJob<'a> {
             limits::open_ledger(&run.job, is_network).await?;
         }
         let job = PaymentsJob::of(&run.job.manifest, &key)?;
+        party.ledgers.bind_alias(job.id(), &run.job.manifest.hash());
         let keys = Arc::new(PreparedJobKey::of(&job)?);
         Ok(Self { run, spec, job, keys, over })
     }
