@@ -332,8 +332,8 @@ impl Participation {
         rules.seen_alone = self.seen_alone;
         rules.max_queries = self.max_queries;
         rules.require_cosigned = self.cosigned == "required";
-        // The creator decides which job has a title.
-        rules.auto_join = self.auto_join || self.job_title.is_some();
+        // Others decide which job has a title, and can search for one with a given prefix.
+        rules.auto_join = self.job.as_deref().is_none_or(|job| job.parse::<Hex32>().is_err());
         rules.schema = self.schema.as_deref().map(SchemaDocument::read).transpose()?.map(Arc::new);
         Ok(rules.under(self.decision.clone())?)
     }

@@ -163,6 +163,9 @@ impl PartyCore {
     }
 
     /// Returns whether the noise of a job hides a record, together with what the data set has spent.
+    ///
+    /// # Security
+    /// With a delta of its own, a creator could make the guard treat a private job as exact, and learn whose table has changed.
     async fn hides_records_in_total(&self, manifest: &Manifest) -> Result<bool, PartyError> {
         let Some(noise) = manifest.privacy.noise().filter(|_| manifest.hides_records()) else {
             return Ok(false);
@@ -171,7 +174,7 @@ impl PartyCore {
         let is_own = |name: &Name| *name == self.data_set || name.as_str() == DEFAULT_DATA_SET;
         let spent: f64 = all.iter().filter(|own| is_own(&own.data_set)).map(|own| own.rho).sum();
         let own = f64::from(manifest.workload.charges()) * rho_of_sigma(noise.multiplier);
-        Ok(spent <= 0.0 || epsilon_zcdp(spent + own, noise.delta.min(OWNER_DELTA)) <= MOST_EPSILON)
+        Ok(spent <= 0.0 || epsilon_zcdp(spent + own, OWNER_DELTA) <= MOST_EPSILON)
     }
 
     /// Notes which earlier jobs have shown their tables, and forgets the tables that every authority says were never opened.

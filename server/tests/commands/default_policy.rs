@@ -80,6 +80,10 @@ fn no_sum_reads_a_table_and_none_gets_vectors_that_its_owner_has_not_offered() {
     wait_until("the sum to wait", || world.log("any").contains("consent to vectors"));
     let titled = world.fail("party --config bank-2.toml --data vectors.csv --job-title rows");
     assert_says(&titled, &["consent to vectors"]);
+    let prefix = &create(&world, "sum.toml")[..12];
+    let guessed =
+        world.fail(&format!("party --config bank-2.toml --data vectors.csv --job {prefix}"));
+    assert_says(&guessed, &["consent to vectors"]);
     assert!(!world.log("agg").contains("party.joined"));
 
     world.write("pair.toml", &SUM.replace("quorum = 3", "quorum = 2"));
@@ -90,7 +94,7 @@ fn no_sum_reads_a_table_and_none_gets_vectors_that_its_owner_has_not_offered() {
 
 #[test]
 fn a_private_job_takes_no_repeating_identifier_and_no_seed() {
-    let world = start_with_default_policy();
+    let mut world = start_with_default_policy();
     let check = check_new(&world, &format!("{TRAIN} {SHORT}"));
     world.run(&check);
     let seeded = format!("{check} --insecure-noise-seed {}", "07".repeat(32));
@@ -102,6 +106,13 @@ fn a_private_job_takes_no_repeating_identifier_and_no_seed() {
     world.write("bank-0.csv", &format!("account,name,flag,amount,channel,fraud\n{rows}"));
     assert_says(&world.fail(&check), &["--customer account", "Nothing was sent"]);
     world.run(&format!("{check} --schema s.toml"));
+
+    // A bank that waits for payments jobs starts with such a file, and stops when it gets the training.
+    world.run("party decide --store bank-0 --payments --private 4");
+    for name in BANKS {
+        world.start(name, &format!("party --config {name}.toml --auto-join"));
+    }
+    wait_until("the bank to stop", || world.log("bank-0").contains("--customer account"));
 }
 
 /// The store is a party of `format-6` with a limit of 2.5, after its upgrade.

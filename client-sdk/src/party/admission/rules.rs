@@ -12,7 +12,7 @@ use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::fedv;
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{AcceptancePolicy, Manifest, Protection};
-use quorate_protocols::policy::Unit;
+use quorate_protocols::policy::{MOST_EPSILON, NoiseSpec, OWNER_DELTA, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::sealed::check_sealed_policy;
 use quorate_protocols::wire::Name;
@@ -105,9 +105,14 @@ fn refuse(why: impl Into<String>) -> Verdict {
     Err(Rejection::new(Code::BelowMinima, why).into())
 }
 
-/// Returns whether the party itself bounds all that it adds to a job with enough noise.
+/// Returns whether the party itself bounds all that it adds to a job with enough noise. The job's own delta does not count,
+/// because a large one makes any epsilon look small.
 fn hides_party(job: &Manifest) -> bool {
-    job.privacy.noise().is_some_and(|noise| noise.unit == Unit::Party) && job.hides_records()
+    let Some(noise) = job.privacy.noise().filter(|noise| noise.unit == Unit::Party) else {
+        return false;
+    };
+    let for_owner = NoiseSpec { delta: OWNER_DELTA, ..noise.clone() };
+    for_owner.epsilon_of(job.workload.charges()) <= MOST_EPSILON
 }
 
 fn require_own_name(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {

@@ -232,6 +232,7 @@ fn only_noise_that_hides_a_party_lets_two_parties_add_vectors() {
         (String::new(), 2, false),
         (privacy("record"), 2, false),
         (privacy("party"), 2, true),
+        (privacy("party").replace('}', ", epsilon = 9.0, delta = 1e-3 }"), 2, false),
     ] {
         let sum = "sum = { dim = 3, max_abs = 1000 }";
         let job =
