@@ -193,7 +193,8 @@ impl TreesChoice<'_> {
             Protection::Private => self.choose_private(draft)?,
             Protection::Sealed => {
                 let sealed = draft.to_sealed();
-                self.require_none(&self.list_obstacles(&sealed), protection, Protection::Exact)?;
+                let remedies = self.list_obstacles(&sealed);
+                self.require_none(draft, &remedies, protection, Protection::Exact)?;
                 sealed
             }
             _ => draft.to_exact(&self.job.scheme),
@@ -217,7 +218,7 @@ impl TreesChoice<'_> {
             _ if can_be_sealed => Protection::Sealed,
             _ => Protection::Exact,
         };
-        self.require_none(&remedies, Protection::Private, weaker)?;
+        self.require_none(draft, &remedies, Protection::Private, weaker)?;
         Ok(private)
     }
 
@@ -259,20 +260,25 @@ impl TreesChoice<'_> {
             parties: job.max_parties,
         };
         let mut remedies = terms.list_remedies(trees);
-        // The share of validation rows does not matter here.
-        let held_out_permille = job.validation_fraction.map(|_| 100);
-        let terms = JobTerms { parties: job.max_parties, held_out_permille, ..JobTerms::default() };
-        if remedies.is_empty()
-            && let Err(error) = Workload::Boost(trees.clone()).settled(&terms).check()
-        {
-            remedies.push(format!("change this setting: {error}"));
+        if remedies.is_empty() {
+            remedies.extend(self.find_wrong_setting(trees));
         }
         remedies
     }
 
-    /// Rejects trees with the `wanted` protection if there are `remedies`, and names the `weaker` one that would work.
+    fn find_wrong_setting(&self, trees: &BoostSpec) -> Option<String> {
+        // The share of validation rows does not matter here.
+        let held_out_permille = self.job.validation_fraction.map(|_| 100);
+        let parties = self.job.max_parties;
+        let terms = JobTerms { parties, held_out_permille, ..JobTerms::default() };
+        let error = Workload::Boost(trees.clone()).settled(&terms).check().err()?;
+        Some(format!("change this setting: {error}"))
+    }
+
+    /// Rejects trees with the `wanted` protection if there are `remedies`, and names the `weaker` one if that would work.
     fn require_none(
         &self,
+        draft: &TreesDraft,
         remedies: &[String],
         wanted: Protection,
         weaker: Protection,
@@ -280,15 +286,16 @@ impl TreesChoice<'_> {
         if remedies.is_empty() {
             return Ok(());
         }
+        let cause = format!("cannot train {wanted} trees; {}", remedies.join(", and "));
+        let is_always_wrong = self.find_wrong_setting(&draft.to_exact(&self.job.scheme)).is_some();
+        if weaker == Protection::Exact && is_always_wrong {
+            return Err(reject(cause));
+        }
         let other_model = match self.can_seal || wanted != Protection::Private {
             true => "",
             false => ". A logistic regression (--model logistic) is private with one authority too",
         };
-        Err(reject(format!(
-            "cannot train {wanted} trees; {}{other_model}. These settings need {}",
-            remedies.join(", and "),
-            weaker.advise()
-        )))
+        Err(reject(format!("{cause}{other_model}. These settings need {}", weaker.advise())))
     }
 
     /// Returns trees with a `max_rows` that no real table reaches, unless the job has no room for their sums.
@@ -393,6 +400,14 @@ mod tests {
             assert_eq!(read(general, boost).resolve(2).unwrap_err().detail, expected);
             let key = weaker.to_string().replace(' ', "_");
             read(&format!("{key} = true\n{general}"), boost).resolve(2).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_setting_that_no_trees_have_gets_no_advice_of_a_weaker_protection() {
+        for general in ["", SEALED] {
+            let why = read(general, "depth = 99").resolve(2).unwrap_err().detail;
+            assert!(why.contains("depth") && !why.contains("exact"), "{why}");
         }
     }
 
