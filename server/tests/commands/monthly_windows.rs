@@ -166,11 +166,11 @@ fn a_window_trains_without_a_person_and_its_noise_is_charged_to_each_month() {
         assert_eq!([&spent[0]["data_set"], &spent[1]["data_set"]], ["2026-01", "2026-02"]);
         assert_eq!(spent[0]["rho"], spent[1]["rho"]);
     }
-    world.run("party budget --store 0/bank-0 --data-set 2026-01 --limit 4.5");
+    world.run("party decide --store 1/bank-1 --private 4.5 --date date --window 2");
     let again = create(&world, "--evaluate 0/live.json --parties 5 --epsilon 4");
     let (said, _) =
-        run_script(&format!("! {}", party(0, &format!("{again} --check"))), &world.path(""));
-    assert_says(&said, &["BUDGET_SPENT", "the table has rows of 2026-01"]);
+        run_script(&format!("! {}", party(1, &format!("{again} --check"))), &world.path(""));
+    assert_says(&said, &["BUDGET_SPENT", "the budget 2026-01 from epsilon"]);
 
     let aggregator = world.aggregator_url.as_ref().unwrap();
     let month = format!("QUORATE_AGGREGATOR={aggregator} quorate month 2026-02 2>&1");

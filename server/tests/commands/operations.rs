@@ -164,7 +164,7 @@ mod external {
     fn metrics_doctor_and_job_show_name_the_part_that_is_down() {
         let (postgres, mut bucket, mut world) =
             (Postgres::start(), Bucket::start(), Testbed::new(test_program()));
-        let authority = world.serve("a", "authority --name a --store a");
+        let authority = world.authority("a").serve();
         let mut command = world.command(&format!("aggregator --store agg --authority {authority}"));
         let database = postgres.database();
         command.args(["--database", &database, "--vectors", &bucket.url()]);

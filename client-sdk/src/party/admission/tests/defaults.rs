@@ -3,18 +3,49 @@
 use std::collections::BTreeSet;
 
 use quorate_crypto::schemes;
-use quorate_protocols::workload::WORKLOAD_TABLES;
+use quorate_protocols::payload::OpenedSum;
+use quorate_protocols::workload::{
+    AuditSpec, AuditedTraining, CompareSpec, DEFAULT_CODE, EvaluateSpec, FullAuditSpec, ModelState,
+    MomentTable, NextSpec, Packed, ScoredModel, WORKLOAD_TABLES,
+};
 
 use super::*;
 use crate::api::job_examples;
+
+/// Returns an example of each workload. Those that hold a model have no job file.
+fn list_examples() -> Vec<(&'static str, JobSpec)> {
+    let files = job_examples().map(|(file, text)| (file, JobSpec::read(text).unwrap()));
+    let columns = "columns = [{ name = 'amount', kind.numeric = { min = 0, max = 1024 } }]";
+    let keys =
+        "exact = true\nvalidation_fraction = 0.2\n[train]\nmodel.logistic.l2 = 0.1\n[train.schema]";
+    let training = make_job(&format!("{keys}\n{TARGET}\n{columns}")).workload;
+    let mut state = ModelState::initial(&training, &DEFAULT_CODE, &Hash([0; 32]));
+    let moments = OpenedSum { rows: 1, body: vec![0; 2] };
+    state.moments = Some(MomentTable::from_sum(&moments).unwrap());
+    let audit = AuditSpec {
+        schema: training.schema().unwrap().clone(),
+        training: Packed(Box::new(AuditedTraining::new(&training, DEFAULT_CODE, &[(1, &state)]))),
+        member: None,
+        max_rows: 1000,
+    };
+    let model =
+        ScoredModel { workload: training.clone(), code: DEFAULT_CODE, state: state.clone() };
+    let with_models = [
+        ("audit", FullAuditSpec { workload: audit }.into()),
+        ("evaluate-model", EvaluateSpec::of_model(model.clone()).unwrap().into()),
+        ("compare", CompareSpec::new(model.clone(), model).unwrap().into()),
+        ("continue", Workload::Next(Box::new(NextSpec { workload: training, first: 1, state }))),
+    ];
+    let jobs = with_models.map(|(name, workload)| (name, JobSpec::of_workload(name, 5, workload)));
+    files.chain(jobs).collect()
+}
 
 /// Returns each example of a workload without what it says about its protection, under each scheme.
 fn list_bare_jobs() -> Vec<(String, JobSpec)> {
     let served = schemes::all().iter().map(|scheme| scheme.info()).filter(|info| info.served);
     let schemes = Vec::from_iter(served.map(|info| info.name));
     let mut jobs = Vec::new();
-    for (file, text) in job_examples() {
-        let example = JobSpec::read(text).unwrap();
+    for (file, example) in list_examples() {
         for scheme in &schemes {
             let mut job = JobSpec {
                 privacy: None,
@@ -133,11 +164,9 @@ fn every_workload_runs_with_its_name_and_the_consent_and_with_nothing_less() {
         }
     }
     assert_eq!(protections.len(), WEAKER.len() + 1);
-    assert_eq!(files, job_examples().map(|(file, _)| file.to_owned()).collect());
-    assert!(
-        files.len()
-            >= WORKLOAD_TABLES.iter().filter(|table| !table.definition.examples.is_empty()).count()
-    );
+    assert_eq!(files, list_examples().iter().map(|(file, _)| (*file).to_owned()).collect());
+    let without_file = WORKLOAD_TABLES.iter().filter(|table| table.definition.examples.is_empty());
+    assert_eq!(without_file.count(), ["audit", "compare"].len());
 }
 
 #[test]

@@ -75,6 +75,8 @@ fn draw_job(rng: &mut ChaCha20Rng, number: usize) -> Result<Manifest, Rejection>
         (pick(rng, &["default", "2026-03", &fresh]), pick(rng, &[1, 2, 4, 40]));
     let more = ["", "", "", ", mechanism = 'laplace'", ", unit = 'party'", ", delta = 0.001"];
     let (more, epsilon) = (pick(rng, &more), f64::from(epsilon) * pick(rng, &[0.25, 0.9]));
+    // The steps and the noise of a training have one unit.
+    let more = if table.contains("unit = 'party'") { ", unit = 'party'" } else { more };
     let noise = format!(
         "privacy = {{ data_set = '{data_set}', epsilon = {epsilon:.3}, clip = 1.0{more} }}"
     );
