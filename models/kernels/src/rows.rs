@@ -40,7 +40,8 @@ pub fn find_sloped_rows(slopes: &[RowSlopes]) -> Vec<bool> {
     slopes.iter().map(|row| *row != [0, 0]).collect()
 }
 
-/// Writes the two words of sealed trees for rows without weights. A row with the label `uncounted` gets zeros.
+/// Writes two words for each row without a weight. If `row_bits` is positive, that many low bits count it.
+/// A row with the label `uncounted` gets zeros.
 #[inline(never)]
 pub fn pack_rows(
     words: &mut [[i64; 2]],
