@@ -199,7 +199,7 @@ mod tests {
         let names = list(&root).unwrap();
         assert_eq!(names.findings, [""; 0]);
         let boost = names.lines.iter().find(|line| line.starts_with("Workload::Boost: ")).unwrap();
-        assert!(boost.contains("models/src/job/sealing.rs, "), "{boost}");
+        assert!(boost.contains("models/src/job/protecting.rs, "), "{boost}");
         assert!(boost.contains("models/src/job/spec.rs, "), "{boost}");
     }
 }
