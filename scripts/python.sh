@@ -94,15 +94,19 @@ test_torch() {
 	fi
 }
 
-# pytest runs one test at a time, so these run beside the others.
-if [ "$EXTENT" != short ]; then
-	run_tests "$SOURCE/tests/test_spark.py" --basetemp "$FRESH/spark"
-	test_torch
-fi >"$FRESH/beside.log" 2>&1 &
+# pytest runs one test at a time, and the tests wait much. So these run beside the others.
+test_beside() {
+	run_tests "$SOURCE"/tests/test_[a-n]*.py
+	if [ "$EXTENT" != short ]; then
+		run_tests "$SOURCE/tests/test_spark.py" --basetemp "$FRESH/spark"
+		test_torch
+	fi
+}
+test_beside >"$FRESH/beside.log" 2>&1 &
 beside=$!
 failed=0
 run_tests "$HERE/scripts/test_make_site.py" || failed=$?
-run_tests "$SOURCE/tests" --ignore="$SOURCE"/tests/test_{torch,recipes,spark}.py || failed=$?
+run_tests "$SOURCE/tests" --ignore-glob="$SOURCE/tests/test_[a-n]*.py" --ignore="$SOURCE"/tests/test_{torch,recipes,spark}.py || failed=$?
 wait $beside || failed=$?
 cat "$FRESH/beside.log"
 exit $failed
