@@ -111,8 +111,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
         writeln!(out, "## On {about}{} rows that {holder} held out\n", last.rows)?;
         let figure =
             |value: Option<f64>| value.map_or("not available".to_owned(), |x| format!("{x:.4}"));
-        match last.rmse {
-            Some(_) => writeln!(out, "- Root mean squared error: {}\n", figure(last.rmse))?,
+        let trimming = last.trimmed_rmse.map_or("", |_| ", without the largest errors");
+        match last.rmse.or(last.trimmed_rmse) {
+            Some(error) => writeln!(out, "- Root mean squared error{trimming}: {error:.4}\n")?,
             None => {
                 if last.average_precision.is_some() {
                     writeln!(

@@ -21,6 +21,7 @@ use crate::learn::compare::{
 use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::learner::{Learner, Model, RoundInput, contribute};
 use crate::numbers::VectorDigest;
+use crate::schema_file::SchemaDocument;
 pub use crate::scoring::{MOST_LOST, OTHERWISE};
 use crate::table::{self, OwnColumns, ReadOptions, Reading, Table, TableOrigin};
 use crate::table_memory::{ExaminedTable, TableMemory};
@@ -286,8 +287,19 @@ impl CsvTrainer {
     }
 
     /// Returns whether [`CsvTrainer::check`] has read a table in which no row counts.
-    pub(crate) fn has_no_rows(&self) -> bool {
-        self.rows.as_ref().is_some_and(|rows| rows.data.count() == 0)
+    ///
+    /// # Security
+    /// A creator can name any column as the target, and any values as its classes. With noise, the answer therefore depends on
+    /// the cells only if these are the target and the classes of the `own` schema.
+    pub(crate) fn has_no_rows(&self, own: Option<&SchemaDocument>) -> bool {
+        let Some(JobRows { workload, has_noise, data, .. }) = &self.rows else { return false };
+        let own = own.map(|own| own.file.adapted());
+        let has_own_labels = own.zip(workload.schema()).is_some_and(|(own, job)| {
+            own.target.as_ref() == Some(&job.target)
+                && own.classes.iter().all(|class| job.classes.contains(class))
+        });
+        let counted = if *has_noise && !has_own_labels { data.rows() } else { data.count() };
+        counted == 0
     }
 
     /// Returns the rows that [`CsvTrainer::check`] has read for a sealed job, to count covers on

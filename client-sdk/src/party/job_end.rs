@@ -9,7 +9,7 @@ use quorate_protocols::workload::VerticalSpec;
 use super::data::JobInput;
 use super::own_checks::{
     blame_unread_column, check_answered, check_counted, check_scored, check_trained,
-    describe_lost_rows,
+    describe_lost_rows, describe_unread_vectors,
 };
 use super::payments::kept::ForestEnd;
 use super::payments::run_forest;
@@ -120,9 +120,12 @@ pub fn run_to_end(party: &Party, job: Hex32, input: JobInput) -> Compiled<'_, Jo
         };
         Ok(match data {
             PartyData::Rounds(trainer) => {
-                let (lost, rows) = (describe_lost_rows(&trainer), trainer.share_sealed_rows());
+                let lost = describe_lost_rows(&trainer, &party.inner.rules());
+                let rows = trainer.share_sealed_rows();
+                let workload = party.workload(job.into()).await?;
                 let blame = blame_unread_column(&trainer);
                 let finished = party.run(job.into(), *trainer).await.map_err(blame)?;
+                let lost = lost.or_else(|| describe_unread_vectors(&workload, finished.rounds));
                 let uncounted = match finished.outcome {
                     Outcome::Done => check_counted(party, job.into(), lost).await.err(),
                     _ => None,

@@ -182,9 +182,22 @@ pub async fn decline_job(party: &Party, job: Hex32) {
 }
 
 /// Returns why none of the rows that `trainer` has read counts in its job.
-pub(super) fn describe_lost_rows(trainer: &CsvTrainer) -> Option<String> {
+pub(super) fn describe_lost_rows(trainer: &CsvTrainer, rules: &OwnerRules) -> Option<String> {
     let none = "no row of this party counts in it, because its table has no row with a label of the job; correct the table";
-    trainer.lost().or_else(|| trainer.has_no_rows().then_some(none)).map(str::to_owned)
+    let has_no_rows = trainer.has_no_rows(rules.own_schema().map(AsRef::as_ref));
+    trainer.lost().or(has_no_rows.then_some(none)).map(str::to_owned)
+}
+
+/// Describes an average that is done before it has read all vectors of a file.
+pub(super) fn describe_unread_vectors(workload: &Workload, rounds: u32) -> Option<String> {
+    let Workload::Average(average) = workload else { return None };
+    (rounds < average.rounds).then(|| {
+        format!(
+            "only {rounds} of {} vectors were averaged, because a mean equalled an earlier one. Create a job for the others, \
+             with the round's number as a further value",
+            average.rounds
+        )
+    })
 }
 
 /// Returns a function that adds a column that `trainer` cannot read to a refusal of the differencing guard.

@@ -80,6 +80,9 @@ pub struct Evaluation {
     /// Root of the mean squared error, where the target is a number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rmse: Option<f64>,
+    /// The same without the few largest errors, which the noise of sealed trees hides. For a skewed target, it is far lower.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trimmed_rmse: Option<f64>,
     /// Area under the curve of precision over recall, for the second of two classes. Of a model that guesses it is the share
     /// of that class.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -135,6 +138,7 @@ impl Evaluation {
             ("AUC", self.auc, 4),
             ("log loss", self.log_loss, 4),
             ("root mean squared error", self.rmse, 6),
+            ("root mean squared error, without the largest errors,", self.trimmed_rmse, 6),
         ];
         let known = figures.iter().filter_map(|(name, value, digits)| {
             value.map(|value| format!("{name} {value:.digits$}", digits = *digits))
@@ -158,12 +162,13 @@ impl Evaluation {
         if rows < LEAST_ROWS {
             return Some(format!("{rows} {noun} are too few to tell"));
         }
-        if [self.auc, self.rmse, self.log_loss] == [None; 3] {
+        let error = self.rmse.or(self.trimmed_rmse);
+        if [self.auc, error, self.log_loss] == [None; 3] {
             return Some(format!(
                 "the {rows} {noun}, or those of one class, are too few to compute metrics"
             ));
         }
-        if self.auc.is_none() && self.rmse.is_none() {
+        if self.auc.is_none() && error.is_none() {
             return Some(format!(
                 "one class has fewer than {LEAST_ROWS} of the {rows} {noun}, which is too few to compute further metrics"
             ));
@@ -335,9 +340,9 @@ impl Evaluation {
         let round = round.saturating_sub(1);
         let variance = CountNoise::of(workload).validation as f64;
         if let Some(target) = spec.real {
-            let rmse = estimate_rmse(table, variance).map(|error| target.scale() * error);
+            let trimmed_rmse = estimate_rmse(table, variance).map(|error| target.scale() * error);
             let rows = spec.schema.weigh_rows(total(&remove_noise(table)));
-            return Some(Self { round, rmse, ..Self::of_number(rows) });
+            return Some(Self { round, trimmed_rmse, ..Self::of_number(rows) });
         }
         let cells = weigh_sealed_table(&spec.schema, table, variance);
         Some(Self { round, ..Self::of_rows(Bins::SEALED, &cells, false) })
@@ -377,6 +382,7 @@ impl Evaluation {
             auc: (!areas.is_empty()).then(|| figure(auc)),
             log_loss: (!are_margins && rows >= LEAST_ROWS).then(|| figure(losses / rows as f64)),
             rmse: None,
+            trimmed_rmse: None,
             average_precision: ranked.map(|only| figure(only.average_precision())),
             recall: ranked.map(|only| figure(only.recall())),
             alerts: probable.map_or(Vec::new(), BinnedScores::alerts),

@@ -68,6 +68,33 @@ fn a_party_fails_if_the_result_lacks_its_rows() {
 }
 
 #[test]
+fn under_noise_the_status_does_not_show_whether_a_row_has_the_creators_classes() {
+    let world = ProcessDeployment::start();
+    let keys = "title = 't'\nmax_parties = 3\nquorum = 3\n[bayes]";
+    world.write("job.toml", &format!("{keys}\n[bayes.schema]\n{SCHEMA}"));
+    let job = world.run("job create job.toml").trim().to_owned();
+    let mut parties =
+        [("a", ["no", "yes"]), ("b", ["x", "yes"]), ("c", ["x", "z"])].map(|(name, classes)| {
+            world.spawn(name, &write_rows(&world, name, classes), &["--job", &job])
+        });
+    assert_eq!(parties.each_mut().map(ChildProcess::ends), [true; 3], "{}", world.log("c"));
+    assert!(world.said("c", "90 of 90 values do not match"), "{}", world.log("c"));
+}
+
+#[test]
+fn an_average_fails_if_a_repeated_mean_leaves_vectors_unread() {
+    let world = ProcessDeployment::start();
+    let keys = "title = 't'\nmax_parties = 3\nquorum = 3\n[average]\ndim = 1\nrounds = 3";
+    world.write("job.toml", keys);
+    let job = world.run("job create job.toml").trim().to_owned();
+    let mut parties = [("a", "1\n2\n7\n"), ("b", "2\n3\n8\n"), ("c", "3\n1\n9\n")].map(|(name, lines)| {
+        world.spawn(name, &world.write(&format!("{name}.csv"), lines), &["--job", &job])
+    });
+    assert_eq!(parties.each_mut().map(ChildProcess::ends), [false; 3]);
+    assert!(world.said("a", "only 2 of 3 vectors were averaged"), "{}", world.log("a"));
+}
+
+#[test]
 fn a_cancelled_job_is_a_failure_everywhere_and_replaces_no_model() {
     let world = ProcessDeployment::start();
     let training = "[train]\nrounds = 5000\nmodel.mlp = { hidden = 2, l2 = 0.0 }";

@@ -18,6 +18,8 @@ const RISE: [f64; 2] = [0.45, 0.35];
 const EMPTY: f64 = -4.0;
 /// Bins beyond the outermost clear count that may still hold rows.
 const MARGIN: usize = 4;
+/// So few clear bins, as from a model of few trees, show nothing of the order within them.
+const FEW_BINS: usize = 6;
 
 /// What the counts of a noisy evaluation most likely were.
 pub(super) struct ScoreEstimate {
@@ -56,6 +58,18 @@ fn measure_precision(bins: &[[f64; 2]], width: usize, skipped: usize) -> f64 {
     area / cases
 }
 
+/// Returns the average precision that the `bins` may have lost with the order of their rows.
+fn measure_lost_order(bins: &[[f64; 2]], clear_bins: usize) -> f64 {
+    let binned = measure_precision(bins, 1, 0);
+    if clear_bins <= FEW_BINS {
+        let cases_first = bins.iter().flat_map(|[others, own]| [[*others, 0.0], [0.0, *own]]);
+        return measure_precision(&Vec::from_iter(cases_first), 1, 0) - binned;
+    }
+    // Bins of twice the width lose about four times as much.
+    let coarse = f64::midpoint(measure_precision(bins, 2, 0), measure_precision(bins, 2, 1));
+    (binned - coarse).max(0.0)
+}
+
 /// Returns the estimate for `cells` with noise of this `deviation`, unless noise is all they show.
 pub(super) fn estimate_scores(cells: &[i64], deviation: f64) -> Option<ScoreEstimate> {
     let (others, own) = cells.split_at(cells.len() / 2);
@@ -72,9 +86,7 @@ pub(super) fn estimate_scores(cells: &[i64], deviation: f64) -> Option<ScoreEsti
     let mut found = Vec::from_iter(samples.iter().map(|rows| measure_precision(rows, 1, 0)));
     found.sort_by(f64::total_cmp);
     let [low, middle, high] = [1, 20, 39].map(|part| found[found.len() * part / 40]);
-    // Bins lose the order of their rows, and bins of twice the width lose about four times as much.
-    let coarse = f64::midpoint(measure_precision(&mean, 2, 0), measure_precision(&mean, 2, 1));
-    let lost = (measure_precision(&mean, 1, 0) - coarse).max(0.0);
+    let lost = measure_lost_order(&mean, seen.iter().filter(|bin| is_clear(bin)).count());
     // The order of the cases within their bins is chance.
     let chance = 0.5 / mean.iter().map(|bin| bin[1]).sum::<f64>().sqrt();
 
@@ -141,11 +153,12 @@ mod tests {
 
     /// Returns the noisy counts of rows with so many cases, and their true average precision.
     ///
-    /// Seeds differ in how well the scores separate the classes, and in how well they are calibrated.
-    fn evaluate(cases: usize, seed: u64) -> (Vec<i64>, f64) {
+    /// Seeds differ in how well the scores separate the classes, and in how well they are calibrated. A `spread`
+    /// below 1 moves the scores together.
+    fn evaluate(cases: usize, spread: f64, seed: u64) -> (Vec<i64>, f64) {
         let mut draws = RandomDraws::new(seed, "evaluation", cases as u64);
         let (gap, shift) = (draws.uniform(1.0, 4.0), draws.uniform(-2.0, 2.0));
-        let (slope, hidden) = (gap * draws.uniform(0.5, 1.5), draws.uniform(0.0, 0.3));
+        let (slope, hidden) = (spread * gap * draws.uniform(0.5, 1.5), draws.uniform(0.0, 0.3));
         let mut rows = Vec::from_iter((0..30 * cases).map(|row| {
             let stands_out = row < cases && !draws.chance(hidden);
             let mean = if stands_out { gap / 2.0 } else { -gap / 2.0 };
@@ -168,7 +181,7 @@ mod tests {
         for &(cases, most_width) in sizes {
             let (mut held, mut bias, mut widths) = (0, 0.0, Vec::new());
             for seed in 0..seeds {
-                let (cells, truth) = evaluate(cases, seed.into());
+                let (cells, truth) = evaluate(cases, 1.0, seed.into());
                 let ScoreEstimate { average_precision, range: [low, high], .. } =
                     estimate_scores(&cells, DEVIATION).unwrap();
                 held += u32::from((low..=high).contains(&truth) && high - low <= WIDEST_RANGE);
@@ -189,6 +202,15 @@ mod tests {
     #[test]
     fn the_range_holds_the_true_average_precision_and_the_figure_has_no_bias() {
         check_ranges(&[(5000, 0.1)], 20);
+    }
+
+    #[test]
+    fn the_range_holds_for_scores_that_lie_close_together() {
+        for (spread, seed) in [0.02, 0.05, 0.1].into_iter().cycle().zip(0..12) {
+            let (cells, truth) = evaluate(1000, spread, seed);
+            let [low, high] = estimate_scores(&cells, DEVIATION).unwrap().range;
+            assert!((low..=high).contains(&truth), "seed {seed}: {truth} beyond {low} to {high}");
+        }
     }
 
     #[test]

@@ -56,8 +56,8 @@ pub(super) fn describe_noise(all: &Evaluation, [low, high]: [f64; 2]) -> String 
             "the counts carry noise, so all figures are estimates. The average precision of these rows is {range} (95 %)"
         ),
         None => format!(
-            "the noise leaves the average precision anywhere {range}, so none is given. Evaluate more cases, or use fewer --by \
-             columns or a larger epsilon"
+            "the noise leaves the average precision anywhere {range}, so none is given. Evaluate more cases or a model with more \
+             trees, or use fewer --by columns or a larger epsilon"
         ),
     }
 }

@@ -87,7 +87,7 @@ fn measure_errors_of_amounts(edition: u8, seeds: u8) -> Vec<[f64; 2]> {
     let of_seed = |seed| {
         let (state, told) = train_with_noise(&spec, &data, seed);
         let error = find_rmse(score_rows(&spec, &state, &data).concat());
-        [error, told[0].rmse.unwrap()].map(|error| error / deviation)
+        [error, told[0].trimmed_rmse.unwrap()].map(|error| error / deviation)
     };
     (0..seeds).map(of_seed).collect()
 }

@@ -251,7 +251,8 @@ fn several_classes_and_a_number_are_learnt() {
     let [told] = &told[..] else { panic!("{told:?}") };
     let count = |own: &Dataset| split(&spec, own).unwrap().1.rows as u64;
     assert_eq!(told.rows, thirds(&data).iter().map(count).sum::<u64>());
-    assert!((0.3..1.2).contains(&(told.rmse.unwrap() / found)), "{told:?} for {found}");
+    assert!(told.rmse.is_none() && told.to_string().contains("without the largest errors"));
+    assert!((0.3..1.2).contains(&(told.trimmed_rmse.unwrap() / found)), "{told:?} for {found}");
 }
 
 #[test]
