@@ -15,7 +15,7 @@ TOOLS=$HERE/target/tools/python
 TORCH=$HERE/target/tools/torch
 PAPERS=$HERE/benches/papers
 BENCHES=$HERE/benches:$HERE/benches/peers
-SCRIPTS=("$HERE"/{scripts/chart,scripts/tiers,server/deb/test_sbom,benches/peers/{speed,final_models,scorer}}.py "$HERE"/benches/invented_rows/*.py "$PAPERS")
+SCRIPTS=("$HERE"/{scripts/chart,scripts/tiers,server/deb/test_sbom,benches/peers/{speed,final_models,scorer,targets}}.py "$HERE"/benches/invented_rows/*.py "$PAPERS")
 # Each of their subjects keeps a test in the short run.
 DEAREST=(the_example_gains_by_the_risk_table a_superlink_gets_the_mean the_notebook_runs an_audit_tells_what_attacks_find
 	with_too_few_workers credit_default-default all_kinds_of_models_are_judged a_network_scores_payments_with_its_banks

@@ -1,6 +1,6 @@
 """Reads private rules as noisy counts of the other banks' frauds.
 
-A leaf's value is r ln((P + l) / (c N + l)); see `docs/spec/private.md`. The invented rows keep the
+A leaf's value is r ln((P + l e^(m/2)) / (c N + l e^(-m/2))); see `docs/spec/private.md`. The invented rows keep the
 noisy sums P and N far above their clamp at 0. The member computes what its own rows add to both, and
 solves for the rest of P. It does not use the winners of the searches, which cost epsilon too.
 """
@@ -19,8 +19,9 @@ from payments import Rows
 
 #: The deviation of all three shares' noise, in rows, for a noise multiplier of 1.
 DEVIATION = np.sqrt(3) * 4096 / 4000
-SMOOTHING = 0.8
-FEW_CASES_PACE = 0.625
+SMOOTHING = 1.5
+#: The rules that begin in a round.
+TRACKS = 2
 SEARCH_CLAIM = 10
 LEAF_CLAIM = 6
 
@@ -35,11 +36,21 @@ class Rules:
     #: For each rule and leaf.
     values: np.ndarray
     base: float
+    #: Whether every second rule is empty.
+    has_few_cases: bool
 
     @property
     def full_odds(self) -> float:
         """The odds at which both classes have the weight 1."""
-        return float(np.clip(2.5 * np.exp(self.base), 0.4, 1))
+        return float(np.clip(10 * np.exp(self.base), 0.4, 1))
+
+    def list_leans(self) -> np.ndarray:
+        """Returns for each rule and leaf the log-odds towards which its value leans."""
+        count = len(self.trees)
+        numbers = np.arange(count) // (TRACKS if self.has_few_cases else 1)
+        has_signs = not self.has_few_cases and np.exp(self.base) >= 0.1
+        signs = np.where(has_signs & (numbers % 4 == 3), -1, 1)
+        return np.outer(signs * (1 - numbers / max(count, 90)), [-0.25] * DEPTH + [1])
 
     def weigh(self, rows: np.ndarray, is_fraud: np.ndarray | bool) -> Iterator[np.ndarray]:
         """Yields for each rule what each row adds to the sum of its class in each leaf."""
@@ -48,17 +59,20 @@ class Rules:
             for tree, leaves in zip(self.trees, self.leaves, strict=True)
         ]
         scores = np.full(len(rows), self.base)
-        for number, leaf in enumerate(met):
-            claim = LEAF_CLAIM * 2.0**leaf
-            squares = claim**2
-            # The next rules are growing while this one opens its leaves.
-            for age, later in enumerate(met[number + 1 : number + 1 + DEPTH]):
-                length = DEPTH - 1 - age
-                squares += (later >= length) * (SEARCH_CLAIM * 2.0**length) ** 2
+        grows = [number % TRACKS == 0 or not self.has_few_cases for number in range(len(met))]
+        for first in range(0, len(met), TRACKS):
+            opening = range(first, min(first + TRACKS, len(met)))
+            claims = [grows[number] * LEAF_CLAIM * 2.0 ** met[number] for number in opening]
+            squares = np.sum(np.square(claims), axis=0)
+            # The next rules are growing while these open their leaves.
+            for later in range(opening.stop, min(first + TRACKS * (DEPTH + 1), len(met))):
+                length = DEPTH - (later - first) // TRACKS
+                squares += grows[later] * (met[later] >= length) * (SEARCH_CLAIM * 2.0**length) ** 2
             odds = np.exp(scores) / self.full_odds
-            weights = np.minimum(1, np.where(is_fraud, 1 / odds, odds)) * claim / np.sqrt(squares)
-            yield (leaf == np.arange(DEPTH + 1)[:, None]) * weights
-            scores = scores + self.values[number, leaf]
+            weights = np.minimum(1, np.where(is_fraud, 1 / odds, odds)) / np.sqrt(squares)
+            for number, claim in zip(opening, claims, strict=True):
+                yield (met[number] == np.arange(DEPTH + 1)[:, None]) * weights * claim
+                scores = scores + self.values[number, met[number]]
 
 
 @dataclass
@@ -97,7 +111,7 @@ def read_leaf_counts(
     values = np.zeros((len(trees), DEPTH + 1))
     for own, tree, numbers in zip(values, trees, leaves, strict=True):
         own[numbers[numbers >= 0]] = tree.scores[numbers >= 0]
-    rules = Rules(trees, leaves, values, state["base"] / SCORE_ONE)
+    rules = Rules(trees, leaves, values, state["base"] / SCORE_ONE, state["cuts"][-1][-1] == 1)
     classes = np.column_stack([~invented.is_fraud, invented.is_fraud]) * invented.copies[:, None]
     sums = [weights @ classes for weights in rules.weigh(invented.values, invented.is_fraud)]
     negative, positive = np.concatenate(sums).T
@@ -107,10 +121,10 @@ def read_leaf_counts(
     sampling = honest.var(1) * (stand_ins.copies + stand_ins.copies**2).sum()
     deviation = DEVIATION * model["noise"]["multiplier"]
     smoothing = settings["l2"] + SMOOTHING * deviation
-    has_few_cases = state["cuts"][-1][-1] == 1
-    steps = values.ravel() / settings["learning_rate"] / (FEW_CASES_PACE if has_few_cases else 1)
+    steps = values.ravel() / settings["learning_rate"]
     ratios = np.exp(steps)
-    frauds = ratios * (rules.full_odds * negative + smoothing) - smoothing - positive
+    lean = np.exp(rules.list_leans().ravel() / 2)
+    frauds = ratios * (rules.full_odds * negative + smoothing / lean) - smoothing * lean - positive
     variance = deviation**2 + (deviation**2 + sampling) * (ratios * rules.full_odds) ** 2
     is_unclamped = np.minimum(negative, positive) > 2 * deviation
     is_used = is_unclamped & (np.abs(steps) < 0.999 * settings["max_step"])

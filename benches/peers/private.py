@@ -7,7 +7,7 @@
 `cost` trains private and sealed trees on three banks with 100,000 rows of 30 columns each, and about
 3,000 frauds in all. `quality` gives the average precision of private trees, beside that of XGBoost
 at the average bank and on the pooled rows. `months` gives it after twelve jobs of epsilon 1.03 that continue one
-model, for rules and for the complete trees of edition 7. All schemas are exact.
+model, for the editions 9 and 10. All schemas are exact.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ COLUMNS = 30
 LATER_ROWS = 100_000
 MONTHLY_EPSILON = "1.03"
 #: The trees that a month adds by default, in each edition.
-MONTHLY_TREES = {7: 3, 9: 8}
+MONTHLY_TREES = {9: 8, 10: 16}
 
 
 def draw_payments(rng: np.random.Generator, rows: int) -> Task:

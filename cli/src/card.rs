@@ -13,8 +13,8 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ColumnKind, Missing, Quantity, Workload};
 use quorate_service::say;
 
-/// The caveat on every figure from the validation rows of a sealed job.
-pub(super) const NOISY_FIGURES: &str = "a sealed job counts its validation rows in coarse bins and with noise, so these \
+/// The caveat on every figure from the validation rows of sealed or private trees.
+pub(super) const NOISY_FIGURES: &str = "the job counts its validation rows in coarse bins and with noise, so these \
     figures are approximate: with few cases, the average precision can be far off, and a mean squared error misses \
     the few largest errors";
 
@@ -277,7 +277,7 @@ pub(super) fn trees_from(model: &ModelDocument, origin: &ModelOrigin) -> String 
 
 /// What the noise of a model's opened sums costs.
 pub(super) fn spent(noise: &NoiseSpec, model: &ModelDocument) -> anyhow::Result<String> {
-    let epsilon = noise.epsilon_of(u32::try_from(model.history.len()).unwrap_or(u32::MAX));
+    let epsilon = noise.epsilon_of(model.count_charges());
     let is_continued = model.provenance.origin.is_some();
     let rest = match is_continued && model.workload.has_private_trees() {
         true => ", for this job alone; earlier jobs of the same model add to it",

@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use quorate_models::internal::{FittedBlocks, Remark, RemarkKind, RowBlocks, contribute_blocks};
+use quorate_models::internal::{
+    FittedBlocks, GainFigures, Remark, RemarkKind, RowBlocks, contribute_blocks,
+};
 use quorate_protocols::job::{Manifest, Privacy};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
@@ -15,9 +17,7 @@ use zeroize::Zeroizing;
 pub use quorate_protocols::payload::Contribution;
 
 use crate::learn::LearnError;
-use crate::learn::compare::{
-    JointAndOwn, JointAndOwnErrors, compare, compare_errors, doubt_joint_labels,
-};
+use crate::learn::compare::{JointAndOwn, JointAndOwnErrors, compare_blocks, doubt_joint_labels};
 use crate::learn::data::{Dataset, UnusableValues};
 use crate::learn::learner::{Learner, Model, RoundInput, contribute};
 use crate::numbers::VectorDigest;
@@ -512,6 +512,15 @@ impl CsvTrainer {
         self.rows.as_ref().context("no rows")
     }
 
+    fn measure_gain(
+        &mut self,
+        job: &Manifest,
+        state: &ModelState,
+    ) -> anyhow::Result<Option<GainFigures>> {
+        let party = self.party.clone();
+        Ok(compare_blocks(job, state, &self.rows(job)?.data, party.as_str())?)
+    }
+
     /// Returns the rows on which the party compares the joint model with its own, if the job has
     /// validation rows.
     fn sample_compared_rows(&mut self, job: &Manifest) -> anyhow::Result<Option<&Dataset>> {
@@ -674,9 +683,11 @@ impl LocalTraining for CsvTrainer {
         job: &Manifest,
         state: &ModelState,
     ) -> anyhow::Result<Option<JointAndOwn>> {
-        let party = self.party.clone();
-        let Some(rows) = self.sample_compared_rows(job)? else { return Ok(None) };
-        Ok(compare(&job.workload, &job.code, state, rows, party.as_str())?)
+        let has_classes = job.workload.real_target().is_none();
+        Ok(match has_classes.then(|| self.measure_gain(job, state)).transpose()? {
+            Some(Some(GainFigures::Classes(figures))) => Some(figures),
+            _ => None,
+        })
     }
 
     fn compare_errors(
@@ -684,9 +695,11 @@ impl LocalTraining for CsvTrainer {
         job: &Manifest,
         state: &ModelState,
     ) -> anyhow::Result<Option<JointAndOwnErrors>> {
-        let party = self.party.clone();
-        let Some(rows) = self.sample_compared_rows(job)? else { return Ok(None) };
-        Ok(compare_errors((&job.workload, &job.code), state, rows, party.as_str())?)
+        let is_number = job.workload.real_target().is_some();
+        Ok(match is_number.then(|| self.measure_gain(job, state)).transpose()? {
+            Some(Some(GainFigures::Number(errors))) => Some(errors),
+            _ => None,
+        })
     }
 
     fn doubts(&mut self, job: &Manifest, state: &ModelState) -> anyhow::Result<Vec<String>> {

@@ -27,10 +27,13 @@ pub use crate::tlog::internal::{
 pub use crate::workload::boost::conditions::{Condition, MOST_CONDITIONS, count_met};
 pub use crate::workload::boost::count_noise::CountNoise;
 pub use crate::workload::boost::kind::TreeKind;
-pub use crate::workload::boost::private_rules::{Portions, RuleRound, RuleSearch, SCORE_LENGTH};
+pub use crate::workload::boost::private_rules::{
+    Portions, RuleRound, RuleSearch, RuleTarget, RuleTrack, SCORE_LENGTH, ScoreLine,
+};
 pub use crate::workload::boost::rules::{
-    BLURRED_EDITION, Binning, Growth, LAST_EDITION, NOISY_SUMS_EDITION, PRIVATE_EDITION,
-    RETIRED_EDITIONS, RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION, Splitting, TreeRules,
+    BLURRED_EDITION, Binning, Growth, LAST_EDITION, NOISY_SUMS_EDITION, PAIRED_RULES_EDITION,
+    PRIVATE_EDITION, RETIRED_EDITIONS, RULES_EDITION, SEALED_EDITION, SEQUENTIAL_EDITION,
+    Splitting, TreeRules,
 };
 pub use crate::workload::written_column::{
     Clock, ColumnTraits, DescribedColumn, OPEN_SCALE, Sign, are_ends, centre_range, find_ends,

@@ -46,10 +46,10 @@ fn list_jobs() -> Vec<(String, String)> {
     let names = names.filter(|name| !name.starts_with("alike-"));
     let mut files = Vec::from_iter(names.map(|name| (read(&format!("files/{name}")), name)));
     let (trees, histogram) = (read("files/boost.toml"), read("files/histogram-exact.toml"));
-    let private = "privacy = { data_set = 'd', epsilon = 4.0 }\n[boost]\nedition = 7";
+    let private = "privacy = { data_set = 'd', epsilon = 4.0 }\n[boost]\nedition = 9";
     files.push((
         trees.replace("sealed = true", "").replace("[boost]", private),
-        "edition 7".to_owned(),
+        "edition 9".to_owned(),
     ));
     let weak = read("files/histogram.toml").replace("epsilon = 1.0", "epsilon = 20.0");
     let pair = histogram.lines().filter(|line| !line.starts_with(['m', 'q']));

@@ -181,7 +181,6 @@ fn jobs() -> Vec<String> {
         format!("[bayes]\nmax_rows = 1000\n{SCHEMA}{PRIVATE}"),
         format!("[stats]\nmax_rows = 1000\nby = [[\"region\", \"ill\"]]\n{SCHEMA}"),
         format!("[boost]\ntrees = 1\nmax_rows = 1000\n{SCHEMA}"),
-        format!("[boost]\ntrees = 1\nsplits = \"random\"\n{SCHEMA}{PRIVATE}"),
         format!(
             "[train]\nrounds = 2\nmax_rows = 1000\nmodel = {{ logistic = {{ l2 = 0.1 }} }}\n\
              local = {{ epochs = 1, batch = 0, learning_rate = 1.0, prox_mu = 0.0 }}\n{SCHEMA}"

@@ -13,11 +13,11 @@ use opendp::traits::samplers::{sample_discrete_gaussian, sample_discrete_laplace
 use quorate_crypto::dp::account::{delta_zcdp, epsilon_zcdp, sigma_for_zcdp};
 use quorate_crypto::dp::{DiscreteGaussian, DiscreteLaplace, Ratio};
 use quorate_crypto::search::private::{ROW_BITS, SCORE_RANGE};
-use quorate_protocols::internal::SCORE_LENGTH;
+use quorate_protocols::internal::{PRIVATE_EDITION, RULES_EDITION, SCORE_LENGTH};
 use quorate_protocols::policy::{Mechanism, NoiseSpec, RHO_BITS, Unit};
 use quorate_protocols::sealed::{CLASS_WEIGHT, PrivateNoise, PrivateStep};
 use quorate_protocols::wire::Name;
-use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, Schema};
+use quorate_protocols::workload::{BoostSpec, Column, ColumnKind, RealTarget, Schema};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng as _;
 use statistics::two_samples;
@@ -108,12 +108,14 @@ fn charge_rules(trees: &BoostSpec, noise: &PrivateNoise, round: u32) -> f64 {
 /// Returns what opendp charges for the noise of one server in a round of private trees. The bounds
 /// of a row are the same for both classes.
 fn charge_round(trees: &BoostSpec, noise: &NoiseSpec, round: u32) -> f64 {
-    let noise = PrivateNoise::of(trees, Some(noise), round).unwrap();
+    let noise = PrivateNoise::of(trees, Some(noise), 0, round).unwrap();
     match trees.find_private_step(round) {
         PrivateStep::Counts => {
-            let class = if round == 0 { f64::from(CLASS_WEIGHT) } else { 0.0 };
+            let of_class = if round == 0 { f64::from(CLASS_WEIGHT) } else { 0.0 };
+            let class = trees.real.map_or(of_class, |_| 1.0);
             charge_words(&noise, (trees.features().count() as f64 + class * class).sqrt())
         }
+        PrivateStep::Validation => charge_words(&noise, f64::from(1u32 << ROW_BITS)),
         _ if trees.has_rules() => charge_rules(trees, &noise, round),
         PrivateStep::Splits(_) => charge_search(&noise, SCORE_RANGE),
         PrivateStep::Leaves => charge_words(&noise, f64::from(1u32 << ROW_BITS)),
@@ -125,34 +127,46 @@ fn opendp_confirms_the_charges_of_private_trees_after_every_round() {
     let kind = ColumnKind::Numeric { offset: 0.0, scale_log2: 0 };
     let columns = (0..30).map(|at| Column { name: format!("x{at}"), kind: kind.clone() }).collect();
     let schema = Schema { columns, target: "y".into(), classes: vec!["0".into(), "1".into()] };
-    let default = BoostSpec::default_for(schema).with_private_defaults();
-    let rules = default.clone().with_rule_defaults();
+    let rules = BoostSpec::default_for(schema).with_rule_defaults();
+    let default = BoostSpec { edition: PRIVATE_EDITION, trees: 30, depth: 5, ..rules.clone() };
+    let [mut classes, mut number] = [rules.clone(), rules.clone()];
+    classes.schema.classes.push("2".into());
+    number.schema.classes.clear();
+    number.real = Some(RealTarget { offset: 0.0, scale_log2: 0 });
     let jobs = [
         (4.0, default.clone()),
         (1.0, BoostSpec { trees: 3, depth: 1, ..default.clone() }),
         (10.0, BoostSpec { trees: 2, depth: 7, ..default }),
-        (4.0, rules.clone()),
+        (4.0, BoostSpec { edition: RULES_EDITION, ..rules.clone() }),
+        (4.0, BoostSpec { held_out_permille: 200, ..rules.clone() }),
+        (4.0, BoostSpec { trees: 5, ..classes }),
+        (4.0, BoostSpec { trees: 12, ..number }),
         (1.0, BoostSpec { trees: 3, depth: 1, ..rules.clone() }),
-        (10.0, BoostSpec { trees: 9, depth: 6, ..rules }),
+        (10.0, BoostSpec { trees: 16, depth: 6, ..rules }),
     ];
     for (epsilon, trees) in jobs {
         let noise = NoiseSpec {
             unit: Unit::Record,
             mechanism: Mechanism::Gaussian,
-            multiplier: sigma_for_zcdp(epsilon, trees.rounds().into(), 1e-6),
+            multiplier: sigma_for_zcdp(epsilon, trees.growing_rounds().into(), 1e-6),
             clip: 1.0,
             epsilon,
             delta: 1e-6,
             data_set: Name::new("d").unwrap(),
         };
         let (charge, mut spent) = (noise.rho() as f64 / (1u64 << RHO_BITS) as f64, 0.0);
-        for round in 0..trees.rounds() {
+        for round in 0..trees.growing_rounds() {
             spent += charge_round(&trees, &noise, round);
             assert!(spent <= f64::from(round + 1) * charge, "round {round}: {spent}");
         }
+        for round in trees.growing_rounds()..trees.rounds() {
+            // A validation row enters only this round.
+            let charged = f64::from(round) * charge;
+            assert!((0.99 * charged..=charged).contains(&charge_round(&trees, &noise, round)));
+        }
         let profile = ZeroConcentratedDivergence::convert(spent).unwrap();
         assert!(profile.delta(epsilon).unwrap() <= 1e-6);
-        // Rules leave room for the rounding in 20 places.
+        // Rules leave room for the rounding in 40 places.
         let used = if trees.has_rules() { 0.97 } else { 0.99 };
         assert!(profile.delta(used * epsilon).unwrap() > 1e-6);
     }

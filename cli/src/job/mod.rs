@@ -506,8 +506,6 @@ mod tests {
         for (_, text) in quorate_client::api::job_examples() {
             manifest(text);
         }
-        let trees = manifest(include_str!("../../../docs/examples/boost-private.toml"));
-        assert!(trees.privacy.noise().unwrap().epsilon_of(100) <= 4.0);
         let threshold = manifest(include_str!("../../../docs/examples/threshold.toml"));
         let spec = threshold.threshold.unwrap();
         assert_eq!((spec.holders, spec.threshold, threshold.noise_divisor()), (4, 3, 2));

@@ -44,6 +44,9 @@ pub(crate) struct AdaptArgs {
     /// Own columns to keep even though their values seem to identify people or accounts.
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     keep: Vec<String>,
+    /// Your own trees as the result, instead of a mix with the joint model. They miss the cases that only other banks have seen.
+    #[arg(long)]
+    own_trees: bool,
     /// Output as JSON.
     #[arg(long)]
     json: bool,
@@ -59,6 +62,7 @@ pub(super) fn run(args: &AdaptArgs) -> anyhow::Result<()> {
         schema: args.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default(),
         hints: Hints { categorical: args.categorical.clone(), ignored: args.ignore.clone() },
         kept: args.keep.clone(),
+        keeps_own_trees: args.own_trees,
     };
     let (model, report) =
         adapt(&ModelDocument::read(&args.model)?, &input, &mut |event| match event {

@@ -68,6 +68,9 @@ pub(crate) struct MonthArgs {
     /// Without this flag, live.json is the joint model. With it, the joint model is MONTH.joint.json.
     #[arg(long)]
     adapt: bool,
+    /// Your own trees as the adapted model, instead of a mix. They miss the cases that only other banks have seen.
+    #[arg(long, requires = "adapt")]
+    own_trees: bool,
     /// Permission for rows whose dates are not in the month.
     #[arg(long)]
     any_dates: bool,
@@ -194,7 +197,9 @@ async fn run_month(
     let title = args.title();
     let is_repeated = args.title.is_some() && !titles.iter().any(|own| own == title);
     let last = titles.last().map_or(title, String::as_str);
-    if is_known && !is_repeated && args.adapt == folder.has_chosen(last) {
+    let lacks_own_trees = args.own_trees
+        && !ModelDocument::read(LIVE.as_ref()).is_ok_and(|live| live.has_only_own_trees());
+    if is_known && !is_repeated && !lacks_own_trees && args.adapt == folder.has_chosen(last) {
         // Fetching the job again could bring back a model that a repetition has replaced.
         ensure!(
             ModelFile::read(LIVE.as_ref()).is_ok_and(|model| args.adapt || model.title == last),
@@ -299,6 +304,7 @@ async fn choose(
     let (month, schema) = (args.month.clone(), SchemaDocument::read(Path::new(SCHEMA))?);
     let [earlier, in_use] = [folder.locate_earlier_joint(), folder.locate_replaced_model()]
         .map(|file| ModelFile::read(&file).ok());
+    let keeps_own_trees = args.own_trees;
     let compare = move || {
         let own = schema.file.adapted();
         let table = &read_table(
@@ -306,11 +312,19 @@ async fn choose(
             own.columns.iter().map(|column| &*column.name).chain(own.target.as_deref()),
         )?;
         let (earlier, in_use) = (earlier.as_ref(), in_use.as_ref());
-        MonthlyModels { month: &month, table, schema: &schema, joint: &joint, earlier, in_use }
-            .choose(&mut |event| {
-                let AdaptEvent::Step(text) = event else { return };
-                tell_plain(text);
-            })
+        MonthlyModels {
+            month: &month,
+            table,
+            schema: &schema,
+            joint: &joint,
+            earlier,
+            in_use,
+            keeps_own_trees,
+        }
+        .choose(&mut |event| {
+            let AdaptEvent::Step(text) = event else { return };
+            tell_plain(text);
+        })
     };
     match compute(compare).await? {
         Ok((chosen, report)) => {

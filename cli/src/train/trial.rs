@@ -64,11 +64,16 @@ pub(super) async fn prepare(
     Ok(Some(trial))
 }
 
-/// Returns a warning if the banks have too few cases for the job's noise, or for any model.
-pub(super) fn warn_of_few_cases(trial: &Trial) -> Option<String> {
+/// Returns the rows of the rarer of two classes at all banks together.
+fn count_rarer(trial: &Trial) -> Option<usize> {
     let rows: usize = trial.banks.iter().map(|bank| bank.counts.0).sum();
     let cases: usize = trial.banks.iter().map(|bank| bank.counts.1).sum::<Option<_>>()?;
-    let rarer = cases.min(rows - cases);
+    Some(cases.min(rows - cases))
+}
+
+/// Returns a warning if the banks have too few cases for the job's noise, or for any model.
+pub(super) fn warn_of_few_cases(trial: &Trial) -> Option<String> {
+    let rarer = count_rarer(trial)?;
     let Some(why) = trial.job.doubt_cases(rarer as f64) else {
         let why = "so the model and its figures are mostly chance; use more months or banks";
         return (rarer < FEW_CASES)
@@ -154,9 +159,10 @@ pub(super) async fn run(
             is_trial: true,
             ..TrainingSummary::default()
         };
-        if trial.job.workload.has_private_trees() {
-            tell_plain("training with less noise, to show what the epsilon costs");
-            if can_seal(&trial) {
+        let rarer = count_rarer(&trial).filter(|_| trial.job.workload.has_private_trees());
+        if let Some(rarer) = rarer {
+            if can_seal(&trial) && trial.job.doubt_cases(rarer as f64).is_some() {
+                tell_plain("training with less noise, to show what the epsilon costs");
                 summary.noiseless = trial.try_sealed(trees, depth)?;
             }
             summary.by_row = trial.try_single_rows()?;

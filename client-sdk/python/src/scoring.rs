@@ -180,6 +180,7 @@ impl Scorer {
         validation: Option<&Frame>,
         own: Option<PathBuf>,
         columns: [Vec<String>; 3],
+        keeps_own_trees: bool,
     ) -> PyResult<(String, String)> {
         let [categorical, ignored, kept] = columns;
         let input = AdaptInput {
@@ -189,6 +190,7 @@ impl Scorer {
             schema: read_schema(py, own)?,
             hints: Hints { categorical, ignored },
             kept,
+            keeps_own_trees,
         };
         let mut warnings = Vec::new();
         let found = py.detach(|| {

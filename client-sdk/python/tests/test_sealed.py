@@ -82,17 +82,17 @@ def test_epsilon_gives_private_rules_that_continue_also_from_a_file(tmp_path):
     spec = quorate.Boost(SCHEMA, trees=2, depth=2, epsilon=4, data_set="year", parties=3)
     with quorate.local(parties=3) as q:
         model, trees, said = train(q, spec)
-        assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (9, 0.4, 1.0, [])
+        assert (trees["edition"], trees["learning_rate"], trees["l2"], said) == (10, 0.3, 1.0, [])
         model, trees, _ = train(q, quorate.Continue(model, epsilon=1, parties=3))
-        assert (trees["trees"], model.document["noise"]["data_set"]) == (10, "year")
-        assert train(q, write_file(tmp_path / "plain.toml", ""))[1]["edition"] == 9
+        assert (trees["trees"], model.document["noise"]["data_set"]) == (18, "year")
+        assert train(q, write_file(tmp_path / "plain.toml", ""))[1]["edition"] == 10
         privacy = 'privacy = { data_set = "file", epsilon = 1.0 }'
-        assert train(q, write_file(tmp_path / "job.toml", privacy))[1]["edition"] == 9
+        assert train(q, write_file(tmp_path / "job.toml", privacy))[1]["edition"] == 10
         drawn = replace(spec, options={"splits": "random"})
         with pytest.raises(quorate.Refused, match="cannot train private trees; remove splits"):
             q.create(drawn)
-        best = replace(spec, options={"splits": "best"}, shared_noise=True)
-        assert train(q, best)[1]["edition"] == 2
+        with pytest.raises(quorate.Refused, match="remove shared_noise"):
+            q.create(replace(spec, shared_noise=True))
 
 
 def test_a_party_limits_its_sealed_trainings(tmp_path):

@@ -120,7 +120,7 @@ def test_private_rules_learn_from_the_rows_on_spark(spark, tmp_path, monkeypatch
     rules = quorate.Boost(schema, trees=8, depth=2, parties=3, epsilon=9)
     with quorate.local(parties=3) as q:
         model = run(q, rules, "fit", spark.createDataFrame(rows), work=tmp_path / "work")
-    assert model.document["workload"]["boost"]["edition"] == 9
+    assert model.document["workload"]["boost"]["edition"] == 10
     scores = model.scores({"amount": [1.0, 1.0], "channel": ["post", "web"]})[:, 1]
     assert (scores > 0.5).tolist() == [True, False]
 

@@ -7,7 +7,7 @@ use quorate_crypto::sum::Family;
 use quorate_protocols::job::Protection;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::sealed::SealingTerms;
-use quorate_protocols::workload::{BoostSpec, JobTerms, LabelPrivacy, Splits, TrainSpec, Workload};
+use quorate_protocols::workload::{BoostSpec, JobTerms, LabelPrivacy, TrainSpec, Workload};
 
 use super::defaults;
 use super::resolved::{Job, reject};
@@ -84,7 +84,13 @@ impl Job {
             }
             workload if workload.vector_len().is_some() => Ok(()),
             _ => {
-                let usual = match self.general.lacks_tags() {
+                let has_trees = self.workload.has_boosted_trees();
+                if has_trees && named == Some(Protection::SharedNoise) {
+                    return Err(reject(
+                        "boosted trees take no noise from the parties; remove shared_noise (--shared-noise) to get private rules",
+                    ));
+                }
+                let usual = match self.general.lacks_tags() && !has_trees {
                     true => Protection::SharedNoise,
                     false => Protection::Private,
                 };
@@ -179,10 +185,8 @@ impl TreesChoice<'_> {
         protection: Protection,
     ) -> Result<BoostSpec, Rejection> {
         let written = draft.to_spec();
-        let is_exact_edition = !written.is_sealed() && protection == Protection::SharedNoise;
         if let Some(edition) = draft.edition
             && find_protection(&written) != protection
-            && !is_exact_edition
         {
             return Err(reject(format!(
                 "trees of edition {edition} are {}, but this job's protection is {protection}; remove edition",
@@ -211,19 +215,16 @@ impl TreesChoice<'_> {
         let without_noise = JobSpec { privacy: None, ..self.job.clone() };
         let choice = TreesChoice { job: &without_noise, ..*self };
         let can_be_sealed = choice.list_obstacles(&draft.to_sealed()).is_empty();
-        let weaker = match draft.splits {
-            // Only trees with noise from the parties draw their splits, or wait for fewer parties.
-            Some(Splits::Random) => Protection::SharedNoise,
-            _ if ![0, self.job.max_parties].contains(&self.job.quorum) => Protection::SharedNoise,
-            _ if can_be_sealed => Protection::Sealed,
-            _ => Protection::Exact,
-        };
+        let weaker = if can_be_sealed { Protection::Sealed } else { Protection::Exact };
         self.require_none(draft, &remedies, Protection::Private, weaker)?;
         Ok(private)
     }
 
     /// A continued training keeps the kind of its model's trees.
     fn check_continued(&self, trees: &BoostSpec, protection: Protection) -> Result<(), Rejection> {
+        if trees.is_private() && !trees.has_rules() {
+            return Err(reject("complete private trees are no longer trained; train a new model"));
+        }
         let kind = find_protection(trees);
         if kind != protection {
             let remedy = match kind {
@@ -306,9 +307,8 @@ impl TreesChoice<'_> {
         let terms = JobTerms { parties: job.max_parties, ..JobTerms::default() };
         let [before, after] =
             [&trees, &raised].map(|spec| Workload::Boost(spec.clone()).settled(&terms));
-        let is_usual = (job.privacy.is_none() || trees.is_private())
-            && job.scheme == defaults::scheme()
-            && job.modulus_bits == defaults::modulus_bits();
+        let is_usual =
+            job.scheme == defaults::scheme() && job.modulus_bits == defaults::modulus_bits();
         if is_usual && after.check().is_ok() && after.rounds() == before.rounds() {
             raised
         } else {
@@ -317,7 +317,7 @@ impl TreesChoice<'_> {
     }
 }
 
-/// Returns the protection of trees without noise from the parties.
+/// Returns the protection of these trees.
 const fn find_protection(trees: &BoostSpec) -> Protection {
     match (trees.is_private(), trees.is_sealed()) {
         (true, _) => Protection::Private,
@@ -388,10 +388,10 @@ mod tests {
     #[test]
     fn a_setting_that_private_trees_lack_names_the_protection_that_has_it() {
         for (general, boost, remedy, weaker) in [
-            ("monotone = { x = 1 }", "", "remove the monotone constraints", Protection::Sealed),
+            ("", "patience = 5", "remove early stopping", Protection::Sealed),
             ("", "subsample = 0.5", "remove subsample", Protection::Sealed),
-            ("", "splits = \"random\"", "remove splits", Protection::SharedNoise),
-            ("quorum = 2", "", "set quorum = max_parties", Protection::SharedNoise),
+            ("", "splits = \"random\"", "remove splits", Protection::Exact),
+            ("quorum = 2", "", "set quorum = max_parties", Protection::Sealed),
         ] {
             let expected = format!(
                 "cannot train private trees; {remedy}. These settings need {}",
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn private_trees_are_rules_unless_they_are_too_deep_or_name_their_edition() {
+    fn private_trees_are_rules() {
         let mut rules = BoostSpec { max_rows: ALL_ROWS / 3, ..plain().with_rule_defaults() };
         // Rules clip at 16 times the range.
         rules.schema.columns[0].kind =
@@ -421,9 +421,9 @@ mod tests {
             assert_eq!(settle(read(general, ""), 2), rules, "{general}");
         }
         for (boost, expected) in [
-            ("depth = 6", Some((9, 90, 6))),
-            ("depth = 7", Some((7, 30, 7))),
-            ("edition = 7", Some((7, 30, 5))),
+            ("depth = 6", Some((10, 90, 6))),
+            ("depth = 7", None),
+            ("edition = 7", None),
             ("edition = 9", Some((9, 90, 4))),
             ("edition = 9\ndepth = 7", None),
         ] {
@@ -454,6 +454,13 @@ mod tests {
             (read("format = 3", ""), "format is 3, but"),
             (read("", "edition = 1"), "trees of edition 1 are no longer trained"),
             (read("", "edition = 5"), "trees of edition 5 are no longer trained"),
+            (read("shared_noise = true", ""), "boosted trees take no noise from the parties"),
+            (read("scheme = 'paillier'", ""), "cannot train private trees; use the scheme pad"),
+            (
+                read("monotone = { x = 1 }", "edition = 9"),
+                "cannot train private trees; remove edition",
+            ),
+            (read("", "edition = 7"), "trees of edition 7 are no longer trained"),
             (read("", "edition = 6"), "trees of edition 6 are no longer trained"),
             (
                 read("", "edition = 3"),

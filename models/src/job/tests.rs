@@ -239,23 +239,18 @@ fn every_workload_has_a_table() {
 }
 
 #[test]
-fn two_parties_grow_trees_with_noise_only() {
+fn exact_trees_need_three_parties() {
     let mut spec: serde_json::Value = serde_json::to_value(
-        toml::from_str::<JobSpec>(include_str!("../../../docs/examples/boost-private.toml"))
-            .unwrap(),
+        toml::from_str::<JobSpec>(include_str!("../../../docs/examples/boost.toml")).unwrap(),
     )
     .unwrap();
     (spec["max_parties"], spec["quorum"], spec["colluders"]) = (2.into(), 2.into(), 0.into());
-    let noisy = manifest(&spec).unwrap();
-    assert_eq!((noisy.floor(), noisy.workload.rounds()), (2, 100));
-    spec.as_object_mut().unwrap().remove("privacy");
-    (spec["shared_noise"], spec["exact"]) = (false.into(), true.into());
+    spec["exact"] = true.into();
     assert!(manifest(&spec).unwrap_err().detail.contains("let three or more take part"));
     spec["max_parties"] = 3.into();
     spec.as_object_mut().unwrap().remove("quorum");
     let exact = manifest(&spec).unwrap();
-    // All parties, and two rounds for the sketches.
-    assert_eq!((exact.floor(), exact.workload.rounds()), (3, 102));
+    assert_eq!(exact.floor(), 3);
     spec["validation_fraction"] = 0.1.into();
     let Workload::Boost(boost) = manifest(&spec).unwrap().workload else { unreachable!() };
     assert_eq!(boost.held_out_permille, 100);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_protocols::internal::{MOST_CONDITIONS, RETIRED_EDITIONS};
+use quorate_protocols::internal::RETIRED_EDITIONS;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::workload::{
     BoostSpec, RealTarget, Schema, Splits, TrainSpec, TuneKey, TuneSpec, Workload,
@@ -130,14 +130,9 @@ impl TreesDraft {
         self.fill_for_weights(self.to_spec().with_sealed_defaults()).into_sealed()
     }
 
-    /// Returns private trees, with their defaults for the omitted keys. They are rules, unless they are too deep.
+    /// Returns private rules, with their defaults for the omitted keys.
     pub(super) fn to_private(&self) -> BoostSpec {
-        let written = self.to_spec();
-        let is_shallow = self.depth.is_none_or(|depth| depth as usize <= MOST_CONDITIONS);
-        let has_rules = if written.is_private() { written.has_rules() } else { is_shallow };
-        let defaults =
-            if has_rules { written.with_rule_defaults() } else { written.with_private_defaults() };
-        BoostSpec { edition: defaults.edition, ..self.fill(defaults) }
+        self.fill(self.to_spec().with_rule_defaults())
     }
 
     /// Returns exact trees under a scheme, with their defaults for the omitted keys.

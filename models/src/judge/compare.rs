@@ -2,18 +2,22 @@
 //! its own rows alone. Only the party learns of it.
 
 use quorate_crypto::fixed::FixedPoint;
+use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::{FINE_BINS, RealTarget, Schema, Workload, WorkloadKind};
 use serde::{Deserialize, Serialize};
 
 use super::choice::gain::{GainFigures, PairedScores};
+use super::choice::later_rows::OwnSplit;
 use crate::error::LearnError;
+use crate::learn::boost::choose_held_out;
 use crate::learn::held_out::{Bins, Evaluation};
 use crate::learn::learner::{HeldOutParts, learner};
+use crate::learn::local_trees::make_own_training;
 use crate::learn::metrics::{Metrics, average_precision, weigh_log_loss};
 use crate::learn::model_file::leanings;
 use crate::learn::plaintext_reference::alone;
-use crate::rows::blocks::MOST_SCORED;
+use crate::rows::blocks::{BlockSource, MOST_SCORED, RowBlocks};
 use crate::rows::data::{Dataset, real_value};
 use crate::rows::roles::ONE_ROW;
 use crate::words::figure;
@@ -79,28 +83,52 @@ pub fn compare(
     data: &Dataset,
     party: &str,
 ) -> Result<Option<JointAndOwn>, LearnError> {
-    let is_fit = workload.real_target().is_none();
-    Ok(
-        match is_fit
-            .then(|| measure_held_out((workload, code), state, data, party))
-            .transpose()?
-            .flatten()
-        {
-            Some(GainFigures::Classes(figures)) => Some(figures),
-            _ => None,
-        },
-    )
+    let learner = learner(workload).filter(|_| workload.real_target().is_none());
+    let Some(learner) = learner else { return Ok(None) };
+    let parts = learner.apart(state, &data.counted(), party)?;
+    Ok(match measure_held_out(workload, code, state, parts)? {
+        Some(GainFigures::Classes(figures)) => Some(figures),
+        _ => None,
+    })
+}
+
+/// As [`compare`], for any target, on a sample of the `rows` that a job has read.
+///
+/// # Errors
+/// As [`compare`].
+#[doc(hidden)]
+pub fn compare_blocks(
+    job: &Manifest,
+    state: &ModelState,
+    rows: &RowBlocks,
+    party: &str,
+) -> Result<Option<GainFigures>, LearnError> {
+    let Manifest { workload, code, .. } = job;
+    let Some(learner) = learner(workload).filter(|_| workload.holds_out()) else { return Ok(None) };
+    let sample = rows.sample()?;
+    let parts = match workload.whole() {
+        // The sample does not know its customers.
+        Workload::Boost(spec) if rows.customers.is_some() => {
+            let is_out = choose_held_out(spec, BlockSource::Stored(rows))?.concat();
+            let split = OwnSplit::new(sample, |row| is_out[row * rows.find_sample_step()], "");
+            Some(HeldOutParts {
+                seen: sample.select(&split.training),
+                held_out: sample.select(&split.validation),
+                own: make_own_training(workload.whole(), state)?,
+            })
+        }
+        _ => learner.apart(state, &sample.counted(), party)?,
+    };
+    measure_held_out(workload, code, state, parts)
 }
 
 /// Returns the figures of both models on the rows that a job has held out, if there are enough.
 fn measure_held_out(
-    (workload, code): (&Workload, &FixedPoint),
+    workload: &Workload,
+    code: &FixedPoint,
     state: &ModelState,
-    data: &Dataset,
-    party: &str,
+    parts: Option<HeldOutParts>,
 ) -> Result<Option<GainFigures>, LearnError> {
-    let Some(learner) = learner(workload) else { return Ok(None) };
-    let parts = learner.apart(state, &data.counted(), party)?;
     let Some(parts) = parts.filter(|parts| parts.seen.rows >= LEAST_ROWS) else { return Ok(None) };
     let scores = pair_scores(workload, code, state, &parts)?;
     Ok(scores.list_figures().filter(|_| scores.has_enough()))
@@ -137,30 +165,6 @@ pub struct JointAndOwnErrors {
     pub joint_rmse: f64,
     /// Root mean squared error of a model that the party trained by the same settings on its own rows.
     pub own_rmse: f64,
-}
-
-/// As [`compare`], for a target that is a number.
-///
-/// # Errors
-/// [`LearnError`] when state or rows are of another job.
-#[doc(hidden)]
-pub fn compare_errors(
-    (workload, code): (&Workload, &FixedPoint),
-    state: &ModelState,
-    data: &Dataset,
-    party: &str,
-) -> Result<Option<JointAndOwnErrors>, LearnError> {
-    let is_fit = workload.real_target().is_some();
-    Ok(
-        match is_fit
-            .then(|| measure_held_out((workload, code), state, data, party))
-            .transpose()?
-            .flatten()
-        {
-            Some(GainFigures::Number(errors)) => Some(errors),
-            _ => None,
-        },
-    )
 }
 
 /// Returns the root of the weighted mean squared error of these `scores`.

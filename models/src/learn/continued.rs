@@ -32,6 +32,7 @@ pub fn continues_from(training: &Workload, file: &ModelFile) -> bool {
     let Some(learner) = learner(&file.workload) else { return false };
     // The first state holds the trees that begin at once: at least one, and at most a bundle. Further rounds do not change it.
     let most_begun = match &file.workload {
+        Workload::Boost(spec) if spec.has_rules() => spec.count_tracks(),
         Workload::Boost(spec) => spec.bundle_size(),
         _ => 1,
     };

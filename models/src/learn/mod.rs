@@ -26,6 +26,7 @@ pub mod model_file;
 pub mod plaintext_reference;
 pub mod portfolio;
 pub(crate) mod presets;
+mod private_validation;
 pub mod reasons;
 pub mod row_limit;
 pub(crate) mod shard_answers;

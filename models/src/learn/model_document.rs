@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 
 use super::LearnError;
 use super::absence::{describe_absent, find_absent};
-use super::adaptation::Adaptation;
+use super::adaptation::{Adaptation, Candidate};
 use super::held_out::Evaluation;
 use super::model_file::ModelFile;
 use crate::job::{EarlierModel, JobCompanions, JobStatus};
@@ -145,6 +145,13 @@ impl ModelDocument {
             ..Provenance::default()
         };
         Self { file, provenance }
+    }
+
+    /// Returns whether the file holds a party's own trees, without the joint model.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_only_own_trees(&self) -> bool {
+        self.provenance.adapted.is_some_and(|adapted| adapted.kept == Candidate::Own)
     }
 
     /// Returns the protection of the model's job.

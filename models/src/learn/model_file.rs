@@ -173,6 +173,16 @@ impl ModelFile {
         found.or_else(|| self.held_out.last())
     }
 
+    /// Returns the opened sums that the job's budgets have paid for.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_charges(&self) -> u32 {
+        let uncharged = self.workload.find_uncharged_round();
+        let has_validated =
+            uncharged.zip(self.state.boost()).is_some_and(|(round, boost)| boost.round > round);
+        u32::try_from(self.history.len()).unwrap_or(u32::MAX).saturating_sub(has_validated.into())
+    }
+
     /// The model as it stands.
     pub(super) const fn now(&self) -> Model<'_> {
         Model { code: &self.code, state: &self.state }

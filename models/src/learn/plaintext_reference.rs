@@ -189,23 +189,23 @@ pub(crate) fn train_alone_until(
 }
 
 /// The training of one party on its own, a round at a time.
-pub(crate) struct LoneTraining<'a> {
+struct LoneTraining<'a> {
     workload: &'a Workload,
     code: &'a FixedPoint,
     data: &'a Dataset,
     learner: Option<Box<dyn Learner>>,
     round: u32,
-    pub(crate) state: ModelState,
+    state: ModelState,
 }
 
 impl<'a> LoneTraining<'a> {
-    pub(crate) fn new(workload: &'a Workload, code: &'a FixedPoint, data: &'a Dataset) -> Self {
+    fn new(workload: &'a Workload, code: &'a FixedPoint, data: &'a Dataset) -> Self {
         let state = ModelState::initial(workload, code, &Hash([0; 32]));
         Self { workload, code, data, learner: None, round: 0, state }
     }
 
     /// Runs the next round. Returns `false` if the training has ended instead.
-    pub(crate) fn advance(&mut self) -> Result<bool, LearnError> {
+    fn advance(&mut self) -> Result<bool, LearnError> {
         let Self { workload, code, data, round, .. } = *self;
         if round == workload.rounds() {
             return Ok(false);

@@ -155,8 +155,13 @@ impl RowBlocks {
     pub fn sample(&self) -> Result<&Dataset, LearnError> {
         match self.joined.get() {
             Some(all) => Ok(all),
-            None => self.remember(&self.sample, self.count_held().div_ceil(SAMPLE_ROWS).max(1)),
+            None => self.remember(&self.sample, self.find_sample_step()),
         }
+    }
+
+    /// Returns the distance between the rows of the [sample](Self::sample).
+    pub(crate) fn find_sample_step(&self) -> usize {
+        if self.joined.get().is_some() { 1 } else { self.count_held().div_ceil(SAMPLE_ROWS).max(1) }
     }
 
     /// As [`RowBlocks::sample`], but reads only the rows that a check of labels needs.

@@ -27,6 +27,8 @@ pub(crate) struct Customers {
     rows: Vec<Vec<usize>>,
     /// A hash of each customer's name.
     draws: Vec<u64>,
+    /// Whether each has a name.
+    are_named: Vec<bool>,
     /// Rows that name no customer. Each is one by itself.
     pub(super) unnamed: usize,
     /// The customers with several spellings.
@@ -46,6 +48,7 @@ impl Customers {
         let (table, position) = apart.as_ref().map_or((table, position), |own| (own, 0));
         let (mut known, mut rows, mut draws, mut unnamed) =
             (HashMap::new(), Vec::<Vec<usize>>::new(), Vec::new(), 0);
+        let mut are_named = Vec::new();
         let merged = MergedKeys::find((0..table.rows()).map(|row| {
             let (cell, next) = (table.cell(row, position), rows.len());
             let text = shown(cell);
@@ -61,11 +64,12 @@ impl Customers {
                 unnamed += usize::from(is_unnamed);
                 rows.push(Vec::new());
                 draws.push(draw);
+                are_named.push(!is_unnamed);
             }
             rows[number].push(row);
             (number, text)
         }));
-        Self { rows, draws, unnamed, merged }
+        Self { rows, draws, are_named, unnamed, merged }
     }
 
     /// Returns for each of so many rows a random number that only the rows of its customer share.
@@ -81,6 +85,18 @@ impl Customers {
     /// Returns the rows of each customer.
     pub(crate) fn list_rows(&self) -> &[Vec<usize>] {
         &self.rows
+    }
+
+    /// Puts all rows of a named customer on one side of the validation split.
+    ///
+    /// # Security
+    /// Only the customer's key, the `seed` and the share choose the side, as the values do for a single row.
+    pub(crate) fn hold_out(&self, seed: u64, permille: u16, is_out: &mut [bool]) {
+        let customers = self.rows.iter().zip(&self.draws).zip(&self.are_named);
+        for ((rows, draw), _) in customers.filter(|(_, is_named)| **is_named) {
+            let drawn = key(&[&seed.to_le_bytes(), &permille.to_le_bytes(), &draw.to_le_bytes()]);
+            rows.iter().for_each(|row| is_out[*row] = drawn % 1000 < u64::from(permille));
+        }
     }
 
     /// Leaves one of the rows of each customer that count.

@@ -134,7 +134,10 @@ impl FittedBlocks {
         }
         if workload.has_private_trees() {
             let doubts = group_by_customer(&mut read.rows, table)?;
-            let doubts = doubts.into_iter().chain(doubt_class_weights(&read.roles, schema));
+            let reads_weights =
+                matches!(workload.whole(), Workload::Boost(own) if own.has_paired_rules());
+            let weights = doubt_class_weights(&read.roles, schema).filter(|_| !reads_weights);
+            let doubts = doubts.into_iter().chain(weights);
             remarks.extend(doubts.map(Remark::warning));
         }
         let date_fault = settle_dates(&mut read, workload)?;

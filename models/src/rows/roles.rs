@@ -3,8 +3,8 @@
 //! A [`Dataset`] holds these values among its numbers, unscaled, and NaN for one that is missing or cannot be read.
 //!
 //! A row of weight 20 counts like 20 rows in training, validation, tuning, evaluations and thresholds, but not in binning.
-//! Sealed trees instead scale such rows down and correct the odds, and private trees only shift their scores by the weights of
-//! the two classes. Scoring needs no weights, and an evaluation of a table without weights counts each row once.
+//! Sealed trees instead scale such rows down and correct the odds, and private rules count a row's weight over the bound of
+//! its class. Scoring needs no weights, and an evaluation of a table without weights counts each row once.
 //!
 //! A job's weight or date column could single out a row. In an exact job, or if it requires sealing, a party therefore accepts
 //! such a column only if its own schema file declares it.
@@ -155,7 +155,7 @@ pub(crate) fn find_newest(mut dates: Vec<f64>, permille: u16) -> f64 {
     ends.min_by_key(|end| end.abs_diff(wanted)).map_or(f64::INFINITY, |end| dates[end - 1])
 }
 
-/// Returns a warning if the rows of a class do not have the one weight that private trees assume
+/// Returns a warning if the rows of a class do not have the one weight that the editions 7 and 9 assume
 /// for it. `roles` has only the [columns with a role](keep_role_columns).
 pub(super) fn doubt_class_weights(roles: &Dataset, schema: &Schema) -> Option<String> {
     let (name, of_roles) = (schema.find_weight()?.0, keep_role_columns(schema));
@@ -166,7 +166,7 @@ pub(super) fn doubt_class_weights(roles: &Dataset, schema: &Schema) -> Option<St
         let assumed = schema.most_weight_of(label);
         (sum < 0.9 * assumed * rows).then(|| {
             format!(
-                "private trees give every row of the class {class:?} the weight {assumed}, but the \
+                "these trees give every row of the class {class:?} the weight {assumed}, but the \
                  mean of column {name} is {:.2}, so the scores are not calibrated; let all parties \
                  sample each class at the same rate",
                 sum / rows

@@ -207,7 +207,7 @@ impl Manifest {
         if !noise::can_be_drawn(self) {
             return bad("noise of this size cannot be drawn: raise epsilon or take fewer rounds");
         }
-        let rounds = self.workload.rounds();
+        let rounds = self.workload.charges();
         if rounds > MAX_NOISED_ROUNDS {
             return bad("a job with noise has at most 10,000 rounds");
         }

@@ -201,7 +201,9 @@ impl Manifest {
     /// The charge of a round, if the job adds noise.
     #[must_use]
     pub fn charge(&self, round: u32) -> Option<Charge> {
-        self.charged_noise().map(|noise| Charge { job: self.hash(), round, noise })
+        let noise =
+            self.charged_noise().filter(|_| self.workload.find_uncharged_round() != Some(round));
+        noise.map(|noise| Charge { job: self.hash(), round, noise })
     }
 
     /// Returns the noise as budgets record it. They only tell Gaussian noise, which allows a tighter

@@ -358,9 +358,10 @@ impl Workload {
     /// Openings that noise is charged for: rounds, or model versions.
     #[must_use]
     pub const fn charges(&self) -> u32 {
-        match self {
-            Self::Payments(spec) => spec.count_versions(),
-            _ => self.rounds(),
+        match (self, self.find_uncharged_round()) {
+            (Self::Payments(spec), _) => spec.count_versions(),
+            (_, Some(last)) => last,
+            (_, None) => self.rounds(),
         }
     }
 

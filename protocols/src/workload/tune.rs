@@ -347,7 +347,7 @@ impl Summed for TuneSpec {
 
     fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let mut spec = self.clone();
-        let trees = |boost| BoostSpec { pair_bits: 0, ..boost }.with_current_edition(false);
+        let trees = |boost| BoostSpec { pair_bits: 0, ..boost }.with_current_edition();
         spec.boost = spec.boost.map(trees);
         spec.train = spec.train.map(|train| train.completed(terms.allows_newton));
         Some(Workload::Tune(spec))

@@ -24,9 +24,9 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
         create(&world, &format!("{TRAIN} --epsilon 4 --data-set y26 --validation-fraction 0.3"));
     train(&mut world, &job);
     let first = read_model(&world, "bank-0");
-    assert_eq!(first["workload"]["boost"]["edition"], 9);
+    assert_eq!(first["workload"]["boost"]["edition"], 10);
     assert_eq!(first["history"].as_array().unwrap().len(), 8);
-    assert_eq!(first["held_out"].as_array().map_or(0, Vec::len), 0);
+    assert_eq!(first["held_out"].as_array().unwrap().len(), 1);
     for bank in BANKS {
         assert_eq!(read_model(&world, bank)["state"], first["state"]);
         assert_says(&world.log(bank), &[FEW_CASES, "joint model: ", "our own rows alone: "]);
@@ -49,7 +49,7 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
     let second = read_model(&world, "bank-0");
     assert_eq!(
         (&second["workload"]["boost"]["trees"], &second["noise"]["data_set"]),
-        (&json!(11), &json!("y26"))
+        (&json!(19), &json!("y26"))
     );
     assert_says(&world.run("card bank-0.json"), &["epsilon 3.000", "for this job alone"]);
     let spent: Value =
@@ -75,5 +75,37 @@ fn train_shows_what_the_noise_costs() {
     let said = run_loudly(&world, "train t.csv --target fraud --epsilon 4 --rounds 2 --depth 2");
     assert_says(&said, &["AP alone", "AP joint", "AP adapted"]);
     assert!(!said.contains(FEW_CASES), "{said}");
-    assert_eq!(read_model(&world, "model")["workload"]["boost"]["edition"], 9);
+    assert_eq!(read_model(&world, "model")["workload"]["boost"]["edition"], 10);
+    let adapted = run_loudly(&world, "model adapt model.json t.csv --own-trees");
+    assert_says(&adapted, &["Kept as you asked: your own trees"]);
+    assert_eq!(read_model(&world, "adapted")["adapted"]["kept"], "own");
+}
+
+#[test]
+fn a_number_and_three_classes_train_and_export_like_two() {
+    let world = Testbed::new(test_program());
+    let row = |row: usize| {
+        format!(
+            "{},{},{}\n",
+            row * 37 % 1000,
+            row * 37 % 1000 / 2,
+            ["a", "b", "c"][row * 37 % 1000 / 334]
+        )
+    };
+    world.write("t.csv", &format!("amount,fee,band\n{}", String::from_iter((0..6000).map(row))));
+    for (flags, count) in [("fee --numeric fee", 2), ("band", 6)] {
+        world.run(&format!("train t.csv --target {flags} --rounds 2 --depth 2"));
+        let model = read_model(&world, "model");
+        assert_eq!(model["workload"]["boost"]["edition"], 10);
+        assert_says(&world.run("card model.json"), &["epsilon 4.000"]);
+        assert_eq!(
+            model["xgboost"]["learner"]["gradient_booster"]["model"]["trees"]
+                .as_array()
+                .unwrap()
+                .len(),
+            count
+        );
+        world.run("predict model.json t.csv --reasons 1");
+        world.run("model export model.json --format onnx --out model.onnx");
+    }
 }

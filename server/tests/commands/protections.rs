@@ -104,13 +104,18 @@ fn a_setting_that_private_trees_lack_fails_and_names_the_protection_that_works()
     let (world, _) = start();
     let train = "--train s.toml --parties 3";
     for (flags, remedy, weaker) in [
-        ("--monotone age=1", "remove the monotone", "--sealed"),
+        ("--depth 7", "lower depth to 6", "--sealed"),
         ("--early-stopping", "remove early stopping", "--sealed"),
-        ("--quorum 2", "set quorum", "--shared-noise"),
+        ("--quorum 2", "set quorum", "--sealed"),
     ] {
         let error = world.fail(&format!("job create {train} {flags}"));
         assert_says(&error, &[remedy, &format!("need {weaker}, with which")]);
     }
+    assert_says(
+        &world.fail(&format!("job create {train} --shared-noise")),
+        &["remove shared_noise"],
+    );
+    create(&world, &format!("{train} --monotone age=1"));
     create(&world, &format!("{train} --monotone age=1 --early-stopping --sealed"));
     let error = world.fail("job create --stats s.toml --parties 3");
     assert_says(&error, &["cannot be private", "--exact, with which results can show single rows"]);

@@ -45,12 +45,12 @@ fn two_commands_turn_three_tables_into_scores() {
             .map(|figure| figure.parse().unwrap())
             .collect()
     };
-    assert_eq!([promised, &printed].map(|text| read_figures(text).len()), [30; 2], "{printed}");
+    assert_eq!([promised, &printed].map(|text| read_figures(text).len()), [27; 2], "{printed}");
     for (found, promised) in read_figures(&printed).into_iter().zip(read_figures(promised)) {
         assert!((found - promised).abs() < 0.15, "{printed}");
     }
     // A bank's third figure is its own average precision, and the fourth that of the joint model.
-    let gains = read_figures(&printed).chunks(10).filter(|bank| bank[3] > bank[2]).count();
+    let gains = read_figures(&printed).chunks(9).filter(|bank| bank[3] > bank[2]).count();
     assert!(
         gains == 3 && said.contains("better for bank-1-may, bank-2-may, bank-3-may, all together."),
         "{printed}{said}"

@@ -1,6 +1,6 @@
 //! What boosted trees rest on, and how far their probabilities can be believed.
 
-use quorate_pages::{Curve, HtmlTable, Plot, figure, make_curve};
+use quorate_pages::{HtmlTable, Plot, figure, make_curve};
 
 use super::page::arrange;
 
@@ -16,8 +16,6 @@ pub struct TreeFigures {
     importance: Vec<(String, f64)>,
     /// Mean predicted probability and observed share of the second of two classes.
     calibration: Vec<(f64, f64)>,
-    /// AUC over epsilon.
-    noise: Vec<Curve>,
     /// The name of each bank, and the AUC of its own trees.
     own_aucs: Vec<(String, f64)>,
     joint_auc: f64,
@@ -25,13 +23,9 @@ pub struct TreeFigures {
 
 impl TreeFigures {
     /// Columns by importance; and of held-out rows the probability of the second of two classes, and whether they are of
-    /// it; and curves of the AUC over epsilon.
+    /// it.
     #[must_use]
-    pub fn new(
-        importance: Vec<(String, f64)>,
-        mut rows: Vec<(f64, bool)>,
-        noise: Vec<Curve>,
-    ) -> Self {
+    pub fn new(importance: Vec<(String, f64)>, mut rows: Vec<(f64, bool)>) -> Self {
         rows.sort_by(|a, b| a.0.total_cmp(&b.0));
         let group = |rows: &[(f64, bool)]| {
             let count = rows.len() as f64;
@@ -40,7 +34,7 @@ impl TreeFigures {
             (predicted / count, observed / count)
         };
         let calibration = rows.chunks(rows.len().div_ceil(GROUPS).max(1)).map(group).collect();
-        Self { importance, calibration, noise, own_aucs: Vec::new(), joint_auc: f64::NAN }
+        Self { importance, calibration, own_aucs: Vec::new(), joint_auc: f64::NAN }
     }
 
     pub(crate) fn with_own_aucs(self, own_aucs: Vec<(String, f64)>, joint_auc: f64) -> Self {
@@ -60,21 +54,12 @@ impl TreeFigures {
             logarithmic: false,
             curves: &[make_curve("observed", observed), make_curve("ideal", ideal)],
         };
-        let noise = Plot {
-            id: "noise",
-            title: "Effect of noise on AUC",
-            description: "AUC on held-out rows by total epsilon over all rounds, simulated in plaintext.",
-            x_name: "epsilon",
-            logarithmic: true,
-            curves: &self.noise,
-        };
         let importance = HtmlTable::new(self.importance.iter().take(COLUMNS))
             .heading("column", |(column, _)| column)
             .markup("share of the contributions on held-out rows", |(_, share)| {
                 format!("<meter value=\"{share:.4}\"></meter> {:.1} %", 100.0 * share)
             });
         let mut figures = vec![figure(|f| calibration.draw(f))];
-        figures.extend((!self.noise.is_empty()).then(|| figure(|f| noise.draw(f))));
         figures.push(figure(|f| write!(f, "<h3>Importance</h3>{importance}")));
         if !self.own_aucs.is_empty() {
             let table = HtmlTable::new(&self.own_aucs)

@@ -1,7 +1,6 @@
 //! `quorate demo`: a whole deployment on this machine that trains one model under
 //! faults, and is checked against training in the clear.
 
-mod noise;
 pub mod plain;
 mod record;
 pub(crate) mod verdict;
@@ -137,24 +136,19 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
         false => workload.clone(),
     };
     let pooled = (!compared.is_sealed()).then(|| start_reference(&compared, None));
-    let noise = {
+    let own_aucs = {
         let banks =
             prepared.banks.iter().map(|bank| Ok((Name::new(&bank.name)?, bank.rows.clone())));
         let banks = banks.collect::<Result<Vec<_>, Rejection>>()?;
-        let (workload, pooled) = (compared, prepared.pooled.clone());
+        let workload = compared;
         let test = prepared.test.clone();
         tokio::task::spawn_blocking(move || {
-            let Workload::Boost(spec) = &workload else { return Ok((Vec::new(), Vec::new())) };
+            let Workload::Boost(_) = &workload else { return Ok(Vec::new()) };
             let auc = |(_, rows): &(Name, Dataset)| {
                 Ok(judge(&workload, &DEFAULT_CODE, &alone(&workload, &DEFAULT_CODE, rows)?, &test)?
                     .auc)
             };
-            let own_aucs = banks.iter().map(auc).collect::<Result<Vec<_>, LearnError>>()?;
-            if is_private {
-                return Ok((Vec::new(), own_aucs));
-            }
-            let curves = noise::curves(spec, (&banks, own_aucs.clone()), &pooled, &test)?;
-            Ok::<_, LearnError>((curves, own_aucs))
+            banks.iter().map(auc).collect::<Result<Vec<_>, LearnError>>()
         })
     };
     let mut faults = FaultSchedule::default();
@@ -221,7 +215,7 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     });
     let pooled: Metrics =
         pooled.await.context("training of the pooled baseline was interrupted")??;
-    let (noise, own_aucs) = noise.await.context("the noise simulation was interrupted")??;
+    let own_aucs = own_aucs.await.context("the banks' own trainings were interrupted")??;
     let mut verdict = Verdict::new(&prepared, &followed, course, (pooled, own_aucs))?;
     verdict.write_model(&out, &frozen)?;
     if let Some(plain) = &replayed {
@@ -229,7 +223,7 @@ async fn run_to_the_end(options: &RoundsOptions) -> anyhow::Result<()> {
     } else if options.check {
         verdict.compare(&harness.program, &out).await?;
     }
-    verdict.write_report(options, &source, (&out, noise), harness.elapsed())?;
+    verdict.write_report(options, &source, &out, harness.elapsed())?;
     harness.finish(|out| verdict.judge(options, out))
 }
 

@@ -130,8 +130,10 @@ fn summed(workload: &Workload, round: u32) -> (String, bool) {
         return (if scored { "weights" } else { "moments" }.to_owned(), scored);
     };
     if spec.has_rules() {
-        // Each of the last rounds completes one rule.
-        return match (round + 1 + spec.trees).saturating_sub(workload.rounds()) {
+        let tracks = spec.count_tracks();
+        let complete = ((round + 1).saturating_sub(spec.first_round(0) + spec.depth) * tracks)
+            .min(spec.count_rules());
+        return match complete {
             0 if spec.find_private_step(round) == PrivateStep::Counts => ("bins".to_owned(), false),
             0 => ("splits".to_owned(), false),
             rule => (format!("rule {rule}"), true),

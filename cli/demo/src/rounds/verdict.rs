@@ -22,7 +22,7 @@ use super::{DemoModel, RoundsOptions, TOLERANCE};
 use crate::data::{LearningSource, PreparedData};
 use crate::folder::{write_json, write_reports};
 use crate::job::Followed;
-use crate::report::{Curve, DemoReport, PartyRow, TreeFigures, render_html, render_trees_html};
+use crate::report::{DemoReport, PartyRow, TreeFigures, render_html, render_trees_html};
 
 /// The outcome of a finished job.
 #[derive(Debug)]
@@ -123,14 +123,14 @@ impl<'a> Verdict<'a> {
     }
 
     /// What the page of boosted trees shows beside.
-    fn trees(&self, noise: Vec<Curve>) -> anyhow::Result<Option<TreeFigures>> {
+    fn trees(&self) -> anyhow::Result<Option<TreeFigures>> {
         let Workload::Boost(_) = &self.followed.manifest().workload else { return Ok(None) };
         let (test, two) = (&self.prepared.test, self.prepared.schema.classes.len() == 2);
         let scores = self.model_file(&[]).scores(test)?;
         let chances = scores.iter().filter_map(|scores| scores.get(1).copied().filter(|_| two));
         let rows = chances.zip(test.labels.iter().map(|label| *label == 1)).collect();
         let importance = rank_columns(&self.model_file(&[]), None, test);
-        let figures = TreeFigures::new(importance, rows, noise);
+        let figures = TreeFigures::new(importance, rows);
         Ok(Some(figures.with_own_aucs(self.own_aucs.clone(), self.metric)))
     }
 
@@ -152,7 +152,7 @@ impl<'a> Verdict<'a> {
         &self,
         options: &RoundsOptions,
         source: &LearningSource,
-        (out, noise): (&Path, Vec<Curve>),
+        out: &Path,
         elapsed: Duration,
     ) -> anyhow::Result<()> {
         let two_classes = self.prepared.schema.classes.len() == 2;
@@ -180,8 +180,7 @@ impl<'a> Verdict<'a> {
             plain_model_hash: self.plain_model_hash.clone(),
             faults: self.course.happened.clone(),
         };
-        let noise_figures = json!(noise);
-        let html = match self.trees(noise)? {
+        let html = match self.trees()? {
             Some(trees) => render_trees_html(&report, &trees),
             None => render_html(&report),
         };
@@ -210,7 +209,6 @@ impl<'a> Verdict<'a> {
             "faults": self.course.happened,
             "seed": options.seed,
             "seconds": elapsed.as_secs_f64(),
-            "noise": noise_figures,
             "table": rows,
         });
         write_reports(out, &html, &summary, options.json.as_deref())

@@ -149,6 +149,7 @@ class Scorer:
         validation: Frame | None,
         own: str | PathLike[str] | None,
         columns: Sequence[Sequence[str]],
+        keeps_own_trees: bool,
     ) -> tuple[str, str]: ...
 
 @final

@@ -337,8 +337,8 @@ class Continue(JobSpec):
 
     Args:
         model: The finished model.
-        rounds: Number of additional trees or rounds. The default is a fifth of the trees, three private
-            trees, or as many rounds as before.
+        rounds: Number of additional trees or rounds. The default is a fifth of the trees, 16 private
+            rules, or as many rounds as before.
         epsilon: Privacy budget that further private trees spend, on the data set of the model. The default is 4.
         sealed: Whether the job continues sealed trees. Each owner must consent.
     """

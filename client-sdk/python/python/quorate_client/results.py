@@ -444,10 +444,11 @@ class Model:
         categorical: Sequence[str] = (),
         ignore: Sequence[str] = (),
         keep: Sequence[str] = (),
+        own_trees: bool = False,
     ) -> Model:
         """Combines these joint trees with your own rows and columns, as `quorate model adapt` does.
 
-        The method prints the figures of all candidates to stderr, and returns the best one. Nothing leaves this
+        The method prints the figures of all candidates to stderr, and returns the adapted model. Nothing leaves this
         process. The result describes your rows, so do not share it.
 
         Args:
@@ -457,6 +458,7 @@ class Model:
             categorical: Own columns that hold codes.
             ignore: Own columns to omit, such as those that are filled in only after a case is known.
             keep: Own columns to keep although they seem to identify people or accounts.
+            own_trees: Whether to return your own trees instead. They miss the cases that only other banks have seen.
         """
         later = None if validation is None else to_frame(validation)
         with _schema_file(schema) as own:
@@ -464,7 +466,7 @@ class Model:
                 [names] if isinstance(names, str) else names
                 for names in (categorical, ignore, keep)
             ]
-            model, report = self._scorer.adapt(to_frame(data), later, own, columns)
+            model, report = self._scorer.adapt(to_frame(data), later, own, columns, own_trees)
         print(report, file=sys.stderr)
         return Model(json.loads(model))
 

@@ -58,15 +58,15 @@ impl BankModel {
         let Adapter { all, shared, .. } = &adapter;
         let rows = adapter.bank_rows.as_ref().ok_or(LearnError::State)?;
         let last_step = adapter.plan_last_step(joint, rows)?;
-        let counts = last_step.choose_counts(rows)?;
-        let model = match counts {
-            Some(counts) => {
-                adapter.describe(&last_step.train(rows, counts)?.mixed, Candidate::Mixed)?
+        let count = last_step.choose_count(rows)?;
+        let model = match count {
+            Some(count) => {
+                adapter.describe(&last_step.train(rows, count)?.mixed, Candidate::Mixed)?
             }
             None => adapter.describe(&adapter.cover(joint)?, Candidate::Joint)?,
         };
 
-        let is_out = list_held_out(shared, all)?;
+        let is_out = list_held_out(shared, all, keys.groups.as_ref())?;
         let OwnSplit { training, validation, .. } = OwnSplit::new(all, |row| is_out[row], "");
         let mut scores = None;
         if training.len() >= LEAST_ROWS && !validation.is_empty() {
@@ -77,12 +77,12 @@ impl BankModel {
             };
             let paired = pair_scores(&joint.workload, &joint.code, &joint.state, &parts)?;
             let mut adapted = paired.clone();
-            if let Some(counts) = counts {
-                let seen = last_step.train(&rows.keep(|row| !is_out[row]), counts)?;
+            if let Some(count) = count {
+                let seen = last_step.train(&rows.keep(|row| !is_out[row]).thin(), count)?;
                 adapted.replace_joint(last_step.score(&seen, &parts.held_out)?);
             }
             scores = Some(BankScores { joint: paired, adapted: Some(adapted) });
         }
-        Ok(Self { model, unchanged_because: counts.is_none().then_some(NO_FOLDS), scores })
+        Ok(Self { model, unchanged_because: count.is_none().then_some(NO_FOLDS), scores })
     }
 }

@@ -8,6 +8,8 @@ use crate::rows::fit::key;
 
 /// The rows beyond which the last step thins the commoner class, so that its time has a limit.
 const MOST_ROWS: usize = if cfg!(test) { 1 << 14 } else { 1 << 18 };
+/// The rows of the commoner class that a training keeps for each case if it is only measured, and their least number.
+const MEASURED_ROWS: (usize, usize) = (5, if cfg!(test) { 1 << 12 } else { 1 << 14 });
 
 /// Labelled rows of two classes, with the joint model's columns.
 #[derive(Clone)]
@@ -40,7 +42,25 @@ impl BankRows {
 
     /// Returns the rows whose place in the table `is_kept` accepts.
     pub(crate) fn keep(&self, is_kept: impl Fn(usize) -> bool) -> Self {
-        let kept = Vec::from_iter((0..self.data.rows).filter(|row| is_kept(self.places[*row])));
+        self.select(|row| is_kept(self.places[row]))
+    }
+
+    /// Returns fewer rows of the commoner class, for a training that is only measured.
+    pub(crate) fn thin(&self) -> Self {
+        let counts = count_classes(&self.data);
+        let commoner = usize::from(counts[1] > counts[0]);
+        let wanted = (MEASURED_ROWS.0 * counts[1 - commoner]).max(MEASURED_ROWS.1);
+        let step = (counts[commoner] / wanted).max(1);
+        // This hash is independent of the one that has thinned a large table.
+        let is_drawn = |row: usize| hash(!(self.places[row] as u64)).is_multiple_of(step as u64);
+        let mut thinned =
+            self.select(|row| self.data.labels[row] as usize != commoner || is_drawn(row));
+        thinned.steps[commoner] *= step;
+        thinned
+    }
+
+    fn select(&self, is_kept: impl Fn(usize) -> bool) -> Self {
+        let kept = Vec::from_iter((0..self.data.rows).filter(|row| is_kept(*row)));
         Self {
             data: self.data.select(&kept),
             places: kept.iter().map(|row| self.places[*row]).collect(),

@@ -1,48 +1,39 @@
 //! Implements a bank's last step for two classes: it mixes the joint model with trees of its own rows.
 //!
-//! In log-odds, the result is (1 − v) × (joint + top / 2) + v × own. `top` are trees that start from the
-//! joint model, and v grows with the bank's share of all cases. No contest decides, because the bank's rows
-//! show only its own kinds of fraud, and the joint model has seen them.
+//! In log-odds, the result is (1 − v) × (joint + top) + v × own. `top` are trees that start from the joint
+//! model. They learn a label that is mostly its probability, so the bank's honest rows cannot erase the frauds that only
+//! others have seen. No contest decides, because the bank's rows show only its own kinds of fraud, and the joint
+//! model has seen them.
 
-use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
+use quorate_crypto::dp::account::{rho_of_sigma, sigma_for_zcdp};
+use quorate_protocols::model::SCORE_BITS;
+use quorate_protocols::policy::{DEFAULT_EPSILON, NoiseSpec, OWNER_DELTA};
+use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE};
 
 use super::bank_rows::BankRows;
-use super::own_settings::{choose_settings, find_spec};
+use super::own_settings::choose_settings;
 use crate::cores::on_all_cores;
 use crate::error::LearnError;
 use crate::judge::choice::regression::list_losses;
-use crate::learn::boost::{Ensemble, trees};
+use crate::learn::boost::{self, BinnedRows, Ensemble, OwnTraining};
 use crate::learn::model_file::leanings;
-use crate::learn::plaintext_reference::{LoneTraining, alone};
 use crate::rows::data::Dataset;
 
-/// The weight of the own trees of a bank without cases.
-const LEAST_WEIGHT: f64 = 0.1;
-/// What all cases add to that weight.
-const SHARE_WEIGHT: f64 = 0.5;
-/// The weight if the cases of all banks are unknown.
-const USUAL_WEIGHT: f64 = 0.25;
-/// The factor on the trees on top.
-const TOP_FACTOR: f64 = 0.5;
-const OWN_SEARCH: TreeSearch = TreeSearch { first: 20, step: 20, last: 320 };
-const TOP_SEARCH: TreeSearch = TreeSearch { first: 0, step: 10, last: 160 };
-/// Steps without a lower loss after which a search ends.
+/// A bank's share of all cases, if it is unknown.
+const USUAL_SHARE: f64 = 0.3;
+/// The private rules from which a joint model gets its whole weight.
+const TRUSTED_RULES: f64 = 45.0;
+/// The joint model's share in the label of the trees on top.
+const INERTIA: f64 = 0.7;
+const TOP_L2: f64 = 3.0;
+/// The most bins that fit a byte, beside the missing values.
+const BINS: u32 = 255;
+const LEAST_BIN_ROWS: u32 = 3;
+/// The folds try the multiples of this number of trees.
+const TREE_STEP: u32 = 20;
+const MOST_TREES: u32 = 320;
+/// Steps without a lower loss after which they stop.
 const PATIENCE: u32 = 2;
-
-/// The numbers of trees that the folds try.
-#[derive(Clone, Copy)]
-struct TreeSearch {
-    first: u32,
-    step: u32,
-    last: u32,
-}
-
-/// The numbers of a bank's trees.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TreeCounts {
-    pub(super) own: u32,
-    pub(super) top: u32,
-}
 
 /// The result of a last step, and the models that it consists of.
 pub(crate) struct MixedTrees {
@@ -50,6 +41,33 @@ pub(crate) struct MixedTrees {
     /// The joint model with the trees on top.
     pub(super) stacked: Ensemble,
     pub(super) mixed: Ensemble,
+}
+
+/// What a last step knows of its joint model's training.
+#[derive(Clone, Copy)]
+pub(crate) struct JointFacts<'a> {
+    /// The rows of each class at all banks together.
+    pub(crate) class_rows: Option<[u64; 2]>,
+    /// The job's noise, and the rounds that it has charged.
+    pub(crate) spent: Option<(&'a NoiseSpec, u32)>,
+}
+
+impl JointFacts<'_> {
+    /// Returns the factor on the weight of a `joint` model. It is below 1 for a few rules from a small epsilon.
+    fn measure_trust(self, joint: &Ensemble) -> f64 {
+        let Some((noise, charges)) = self.spent else { return 1.0 };
+        let rho = f64::from(charges) * rho_of_sigma(noise.multiplier);
+        let usual_rho = rho_of_sigma(sigma_for_zcdp(DEFAULT_EPSILON, 1, OWNER_DELTA));
+        let length = joint.count_split_trees() as f64 / TRUSTED_RULES;
+        length.max(rho / usual_rho).min(1.0).sqrt()
+    }
+
+    /// Returns the share of all cases that are among a bank's `rows`.
+    fn find_share(self, rows: &BankRows) -> f64 {
+        let Some(all) = self.class_rows else { return USUAL_SHARE };
+        let rarer = usize::from(all[1] <= all[0]);
+        (rows.count_all()[rarer] as f64 / all[rarer].max(1) as f64).min(1.0)
+    }
 }
 
 /// The last step from one joint model.
@@ -62,78 +80,85 @@ pub(crate) struct LastStep {
 }
 
 /// One fold's training, and the rows that judge it.
-struct Fold {
-    workload: Workload,
-    /// The trees that the training begins with.
-    inherited: u32,
-    training: Dataset,
-    validation: Dataset,
+struct Fold<'a> {
+    training: OwnTraining<'a>,
+    validation: &'a Dataset,
+    binned: BinnedRows,
+    /// The scores of these rows so far.
+    scores: Vec<i64>,
 }
 
 impl LastStep {
-    /// `class_rows` are the rows of each class at all banks together.
     pub(crate) fn new(
         shared: &BoostSpec,
         joint: Ensemble,
-        class_rows: Option<[u64; 2]>,
+        facts: JointFacts<'_>,
         rows: &BankRows,
     ) -> Result<Self, LearnError> {
-        let count = rows.data.rows;
         let spec = BoostSpec {
             // With a least gain, a small bank's trees hardly split.
             gamma: 0.0,
             column_share: 0.5,
-            min_rows: u32::try_from(count / 40).unwrap_or(u32::MAX).clamp(3, 20),
-            ..choose_settings(shared, shared.schema.clone(), count)
+            bins: BINS,
+            min_rows: LEAST_BIN_ROWS,
+            trees: MOST_TREES,
+            ..choose_settings(shared, shared.schema.clone(), rows.data.rows)
         };
-        let weigh = |all: [u64; 2]| {
-            let rarer = usize::from(all[1] <= all[0]);
-            let share = rows.count_all()[rarer] as f64 / all[rarer].max(1) as f64;
-            LEAST_WEIGHT + SHARE_WEIGHT * share.min(1.0)
-        };
-        let joint = joint.cover(&spec, &rows.data)?;
-        Ok(Self { spec, joint, weight: class_rows.map_or(USUAL_WEIGHT, weigh) })
+        let weight = 1.0 - facts.measure_trust(&joint) * (1.0 - facts.find_share(rows) / 2.0);
+        Ok(Self { joint: joint.cover(&spec, &rows.data)?, spec, weight })
     }
 
-    /// Chooses the numbers of trees by cross-validation. Returns `None` if the rows allow no folds.
-    pub(crate) fn choose_counts(&self, rows: &BankRows) -> Result<Option<TreeCounts>, LearnError> {
+    /// Chooses the number of trees by the log loss in a cross-validation. Returns `None` if the rows allow no folds.
+    pub(crate) fn choose_count(&self, rows: &BankRows) -> Result<Option<u32>, LearnError> {
+        let rows = rows.thin();
         let Some(folds) = rows.deal_folds() else { return Ok(None) };
         let split = |number: usize| {
             let others = folds.iter().enumerate().filter(|(other, _)| *other != number);
             let others = Vec::from_iter(others.flat_map(|(_, fold)| fold.iter().copied()));
-            Fold {
-                workload: self.plan_own(OWN_SEARCH.last),
-                inherited: 0,
-                training: rows.data.select(&others),
-                validation: rows.data.select(&folds[number]),
-            }
+            [rows.data.select(&others), rows.data.select(&folds[number])]
         };
-        let mut folds = Vec::from_iter((0..folds.len()).map(split));
-        let own = choose_count(&folds, OWN_SEARCH)?;
-        for fold in &mut folds {
-            // The trees on top need only the bins of the own ones.
-            let bins = train(&self.plan_own(1), &fold.training)?;
-            fold.workload = self.plan_top(&bins, rows.find_shift(), TOP_SEARCH.last);
-            fold.inherited = self.joint.count_trees(&self.spec);
+        let parts = Vec::from_iter((0..folds.len()).map(split));
+        let start = Ensemble::find_start(&self.spec, &rows.data)?;
+        let mut folds = Vec::new();
+        for [training, validation] in &parts {
+            let training = OwnTraining::new(&self.spec, &start, training);
+            let binned = training.bin(validation)?;
+            let scores = vec![start.read_base(); validation.rows];
+            folds.push(Fold { training, validation, binned, scores });
         }
-        Ok(Some(TreeCounts { own, top: choose_count(&folds, TOP_SEARCH)? }))
+
+        let mut best = TREE_STEP;
+        let mut lowest = f64::INFINITY;
+        for count in (TREE_STEP..=MOST_TREES).step_by(TREE_STEP as usize) {
+            let losses = on_all_cores(&mut folds, |fold| fold.measure(&self.spec, count));
+            let loss = losses.into_iter().sum::<Result<f64, _>>()?;
+            if loss < lowest {
+                best = count;
+                lowest = loss;
+            } else if count >= best + PATIENCE * TREE_STEP {
+                break;
+            }
+        }
+        Ok(Some(best))
     }
 
-    /// Trains the bank's trees on these rows, and mixes them with the joint model.
-    pub(crate) fn train(
-        &self,
-        rows: &BankRows,
-        counts: TreeCounts,
-    ) -> Result<MixedTrees, LearnError> {
+    /// Trains so many own trees and trees on top, and mixes them with the joint model.
+    pub(crate) fn train(&self, rows: &BankRows, count: u32) -> Result<MixedTrees, LearnError> {
+        let Self { spec, joint, weight } = self;
+        // Thinning has raised the log-odds of these rows.
         let shift = rows.find_shift();
-        let own = train(&self.plan_own(counts.own), &rows.data)?.shift(-shift);
-        let stacked = match counts.top {
-            0 => self.joint.align(&self.spec, &own),
-            top => train(&self.plan_top(&own, shift, top), &rows.data)?.shift(-shift),
-        };
-        let inherited = self.joint.count_trees(&self.spec) as usize;
-        let halfway = stacked.clone().scale_from(inherited, TOP_FACTOR);
-        let mixed = halfway.mix(&self.spec, &own, self.weight);
+        #[expect(clippy::cast_possible_truncation, reason = "log-odds are small")]
+        let raise = (shift * (1u64 << SCORE_BITS) as f64) as i64;
+        let joint_scores = joint.score(spec, &rows.data)?.into_iter().map(|score| score + raise);
+        let start = Ensemble::find_start(spec, &rows.data)?;
+        let top = OwnTraining::new(&BoostSpec { l2: TOP_L2, ..spec.clone() }, &start, &rows.data);
+        let top = top.on_top_of(joint_scores.collect(), INERTIA)?;
+        let mut trainings = [OwnTraining::new(spec, &start, &rows.data), top];
+        let mut grown = on_all_cores(&mut trainings, |training| training.grow(count)).into_iter();
+
+        let own = grown.next().ok_or(LearnError::State)??.shift(-shift);
+        let stacked = joint.stack(spec, &grown.next().ok_or(LearnError::State)??);
+        let mixed = stacked.mix(spec, &own, *weight);
         Ok(MixedTrees { own, stacked, mixed })
     }
 
@@ -146,52 +171,16 @@ impl LastStep {
         let (workload, state) = result.mixed.to_model(&self.spec);
         leanings(&workload, &DEFAULT_CODE, &state, rows)
     }
-
-    fn plan_own(&self, trees: u32) -> Workload {
-        BoostSpec { trees, ..self.spec.clone() }.into()
-    }
-
-    /// Returns the training of trees on top, on rows whose log-odds a thinning has raised by `shift`.
-    fn plan_top(&self, bins: &Ensemble, shift: f64, trees: u32) -> Workload {
-        let start = self.joint.align(&self.spec, bins).shift(shift);
-        start.to_continuation(&BoostSpec { trees, ..self.spec.clone() })
-    }
 }
 
-fn train(workload: &Workload, rows: &Dataset) -> Result<Ensemble, LearnError> {
-    let state = alone(workload, &DEFAULT_CODE, rows)?;
-    Ok(Ensemble::new(find_spec(workload)?, trees(&state)?))
-}
-
-impl Fold {
-    /// Continues the `training` up to so many new trees, and returns the sum of the validation rows' losses.
-    fn measure(&self, training: &mut LoneTraining<'_>, count: u32) -> Result<f64, LearnError> {
-        let spec = find_spec(&self.workload)?;
-        let wanted = (self.inherited + count) as usize;
-        while trees(&training.state)?.chosen(spec).len() < wanted && training.advance()? {}
-        let (workload, state) = Ensemble::new(spec, trees(&training.state)?).to_model(spec);
-        let scores = leanings(&workload, &DEFAULT_CODE, &state, &self.validation)?;
-        Ok(list_losses(&workload, &scores, &self.validation)?.iter().sum())
+impl Fold<'_> {
+    /// Grows the next trees, up to `count`, and returns the sum of the validation rows' losses.
+    fn measure(&mut self, spec: &BoostSpec, count: u32) -> Result<f64, LearnError> {
+        self.training.grow(count)?;
+        let added = self.training.score_from((count - TREE_STEP) as usize, &self.binned)?;
+        self.scores.iter_mut().zip(added).for_each(|(score, added)| *score += added);
+        let chances =
+            Vec::from_iter(self.scores.iter().map(|score| boost::leanings(spec, &[*score])));
+        Ok(list_losses(&spec.clone().into(), &chances, self.validation)?.iter().sum())
     }
-}
-
-/// Returns the number of trees with the lowest log loss over all folds.
-fn choose_count(folds: &[Fold], search: TreeSearch) -> Result<u32, LearnError> {
-    let mut trainings = Vec::new();
-    for fold in folds {
-        trainings.push((fold, LoneTraining::new(&fold.workload, &DEFAULT_CODE, &fold.training)));
-    }
-    let mut best = search.first;
-    let mut lowest = f64::INFINITY;
-    for count in (search.first..=search.last).step_by(search.step as usize) {
-        let losses = on_all_cores(&mut trainings, |(fold, training)| fold.measure(training, count));
-        let loss = losses.into_iter().sum::<Result<f64, _>>()?;
-        if loss < lowest {
-            best = count;
-            lowest = loss;
-        } else if count >= best + PATIENCE * search.step {
-            break;
-        }
-    }
-    Ok(best)
 }

@@ -21,7 +21,7 @@ fn plan(joint: &ModelFile, text: &str, class_rows: Option<[u64; 2]>) -> (LastSte
     let shared = find_trees(joint).unwrap();
     let rows = BankRows::new(&read(text, &joint.workload), &RowKeys::default());
     let ensemble = Ensemble::new(shared, trees(&joint.state).unwrap());
-    (LastStep::new(shared, ensemble, class_rows, &rows).unwrap(), rows)
+    (LastStep::new(shared, ensemble, JointFacts { class_rows, spent: None }, &rows).unwrap(), rows)
 }
 
 #[test]
@@ -30,17 +30,17 @@ fn the_mix_follows_the_rule_and_the_share_of_the_cases() {
     let text = draw_shared(3, 1000);
     let cases = text.lines().filter(|line| line.ends_with(",1")).count() as u64;
     for (class_rows, weight) in [
-        (None, 0.25),
-        (Some([100_000, 5 * cases]), 0.2),
+        (None, 0.15),
+        (Some([100_000, 5 * cases]), 0.1),
         // Noise can leave the total below the bank's own count.
-        (Some([100_000, 0]), 0.6),
-        (Some([2 * (1000 - cases), 100_000]), 0.35),
+        (Some([100_000, 0]), 0.5),
+        (Some([2 * (1000 - cases), 100_000]), 0.25),
     ] {
         assert!((plan(&joint, &text, class_rows).0.weight - weight).abs() < 1e-12);
     }
 
     let (step, rows) = plan(&joint, &text, Some([100_000, 5 * cases]));
-    let result = step.train(&rows, TreeCounts { own: 20, top: 10 }).unwrap();
+    let result = step.train(&rows, 20).unwrap();
     let shared = find_trees(&joint).unwrap();
     let spec = own_settings::choose_settings(shared, shared.schema.clone(), 1000);
     let later = draw_shared(4, 200);
@@ -50,10 +50,38 @@ fn the_mix_follows_the_rule_and_the_share_of_the_cases() {
         Vec::from_iter(chances.iter().map(|classes| to_log_odds(classes[1])))
     };
     let [alone, stacked, mixed] = [&result.own, &result.stacked, &result.mixed].map(list_odds);
-    for (row, chance) in score(&joint, &later).into_iter().enumerate() {
-        let joint = to_log_odds(chance);
-        let top = stacked[row] - joint;
-        assert!((mixed[row] - (0.8 * (joint + top / 2.0) + 0.2 * alone[row])).abs() < 1e-6);
+    for row in 0..mixed.len() {
+        assert!((mixed[row] - (0.9 * stacked[row] + 0.1 * alone[row])).abs() < 1e-6);
+    }
+}
+
+#[test]
+fn honest_rows_lower_the_joint_probabilities_only_to_seven_tenths() {
+    let joint = train_joint(|spec| spec);
+    let text = draw_shared(3, 3000);
+    let lines = text.lines().enumerate();
+    let hide = |(row, line): (usize, &str)| match line.strip_suffix(",1").filter(|_| row > 100) {
+        Some(cells) => format!("{cells},0\n"),
+        None => format!("{line}\n"),
+    };
+    let (step, rows) = plan(&joint, &String::from_iter(lines.map(hide)), None);
+    let mut result = step.train(&rows, 100).unwrap();
+    result.mixed = result.stacked.clone();
+    let kept: f64 = step.score(&result, &rows.data).unwrap().iter().map(|own| own[1]).sum();
+    let share = kept / score(&joint, &text).iter().sum::<f64>();
+    assert!((0.69..0.74).contains(&share), "{share}");
+}
+
+#[test]
+fn a_few_rules_from_a_small_epsilon_weigh_less() {
+    let [may, _] = &invent_tables(1)[..2] else { unreachable!() };
+    let table = Table::parse(may.text.as_bytes()).unwrap();
+    for (epsilon, trust) in [(1.0, 1.0 / 3.0), (4.0, 1.0)] {
+        // With so few cases, five of these rules grow.
+        let training = Training { epsilon: Some(epsilon), trees: Some(10) };
+        let joint = ModelDocument::from(training.run(&infer(&table), &[&table], 1));
+        let weight = adapt_to(&joint, may.text.clone(), None).0.unwrap().1.own_weight.unwrap();
+        assert!((weight - (1.0 - trust * 0.85)).abs() < 1e-3, "{epsilon}: {weight}");
     }
 }
 
@@ -97,7 +125,7 @@ fn a_thinned_bank_keeps_its_cases_and_its_calibration() {
     let (step, rows) = plan(&joint, &text, Some([1, 1]));
     assert!(rows.data.rows < 17_000 && rows.find_shift() > 1.0);
     assert_eq!(rows.count_all()[1], cases as u64);
-    let result = step.train(&rows, TreeCounts { own: 40, top: 10 }).unwrap();
+    let result = step.train(&rows, 40).unwrap();
     let scores = step.score(&result, &read(&text, &joint.workload)).unwrap();
     let expected: f64 = scores.iter().map(|classes| classes[1]).sum();
     assert!((expected / cases as f64 - 1.0).abs() < 0.1, "{expected} {cases}");

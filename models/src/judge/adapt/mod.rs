@@ -33,7 +33,7 @@ use quorate_protocols::workload::{
 pub use self::bank_model::BankModel;
 use self::bank_rows::BankRows;
 use self::candidates::{Measured, Trainer, measure};
-use self::last_step::{LastStep, MixedTrees, TreeCounts};
+use self::last_step::{JointFacts, LastStep, MixedTrees};
 pub use self::monthly::{ChosenModel, MonthlyModels};
 pub use self::report::AdaptReport;
 use self::report::{Reason, Seen};
@@ -81,6 +81,8 @@ pub struct AdaptInput {
     pub hints: Hints,
     /// Columns to use although they seem to identify people.
     pub kept: Vec<String>,
+    /// Whether the result is the party's own trees, whatever the figures are.
+    pub keeps_own_trees: bool,
 }
 
 /// What an adaptation says while it works.
@@ -167,7 +169,10 @@ pub fn adapt(
         }
         None => adapter.split_rows(&keys)?,
     };
-    let compared = adapter.compare(joint, &contest, tell)?;
+    let mut compared = adapter.compare(joint, &contest, tell)?;
+    if input.keeps_own_trees {
+        compared.keep_own_trees()?;
+    }
     if contest.seen == Seen::Perhaps && compared.report.reason == Reason::LowestLoss {
         tell(AdaptEvent::Warning(SEEN_ROWS.to_owned()));
     }
@@ -235,9 +240,22 @@ impl Contest {
 struct Compared {
     /// Empty if the rows are too few to measure any.
     found: Vec<Measured>,
-    /// The numbers of trees in the last step, if there is one.
-    counts: Option<TreeCounts>,
+    /// The number of own trees in the last step, if there is one.
+    count: Option<u32>,
+    /// Whether the candidates have trained on all columns, and compete.
+    has_contest: bool,
     report: AdaptReport,
+}
+
+impl Compared {
+    fn keep_own_trees(&mut self) -> Result<(), LearnError> {
+        if self.report.reason == Reason::NoFolds {
+            return Err(LearnError::Data(format!("{NO_FOLDS}; give more labelled rows")));
+        }
+        self.report.kept = Candidate::Own;
+        self.report.reason = Reason::Asked;
+        Ok(())
+    }
 }
 
 /// A joint model, and a party's rows with its own columns.
@@ -286,7 +304,7 @@ impl<'a> Adapter<'a> {
     /// Chooses the validation rows by date or customer. Failing that, it prefers those of the joint training.
     fn split_rows(&self, keys: &RowKeys) -> Result<Contest, LearnError> {
         let Self { shared, all, spec, .. } = self;
-        let is_out = list_held_out(shared, &keep_shared(all, shared))?;
+        let is_out = list_held_out(shared, &keep_shared(all, shared), keys.groups.as_ref())?;
         let choice =
             if shared.validates_by_date() { "with the newest dates" } else { "drawn at random" };
         let held_out =
@@ -320,10 +338,11 @@ impl<'a> Adapter<'a> {
         let trees = self.cover(joint)?;
         let measure =
             |candidate, ensemble, count| measure(spec, candidate, ensemble, count, validation);
-        let conclude = |found: Vec<Measured>, counts| Compared {
+        let conclude = |found: Vec<Measured>, count, has_contest| Compared {
             report: AdaptReport::new(own_columns.clone(), contest, spec, &found),
             found,
-            counts,
+            count,
+            has_contest,
         };
         let Some(bank_rows) = &self.bank_rows else {
             if let Some((rows, purpose)) = shortage {
@@ -335,31 +354,33 @@ impl<'a> Adapter<'a> {
             }
             let mut found = vec![measure(Candidate::Joint, trees.clone(), 0)?];
             found.extend(Trainer { spec, joint: trees }.compare(&training, validation, tell)?);
-            return Ok(conclude(found, None));
+            return Ok(conclude(found, None, true));
         };
 
         tell(AdaptEvent::Step("choosing the number of your own trees"));
         let step = self.plan_last_step(self.joint, bank_rows)?;
-        let counts = step.choose_counts(bank_rows)?;
-        let has_contest = !own_columns.is_empty() && counts.is_some() && shortage.is_none();
+        let count = step.choose_count(bank_rows)?;
+        let has_contest = !own_columns.is_empty() && count.is_some() && shortage.is_none();
         // A small bank's model can still be measured on enough later rows.
         let has_both_classes = [0, 1].iter().all(|class| training.labels.contains(class));
         let mut found = Vec::new();
-        if let Some(counts) = counts.filter(|_| has_both_classes && has_enough(validation, spec)) {
+        if let Some(count) = count.filter(|_| has_both_classes && has_enough(validation, spec)) {
             let rows = bank_rows.keep(|row| contest.training.binary_search(&row).is_ok());
+            // Only with separate validation rows is the measured model also the one that is saved.
+            let rows = if contest.seen == Seen::AssumedNot { rows } else { rows.thin() };
             let stand_in = self.plan_last_step(joint, bank_rows)?;
-            let MixedTrees { own, stacked, mixed } = stand_in.train(&rows, counts)?;
+            let MixedTrees { own, stacked, mixed } = stand_in.train(&rows, count)?;
             found.push(measure(Candidate::Joint, trees.clone(), 0)?);
             if !has_contest {
                 let average = trees.mix(spec, &own, 0.5);
-                found.push(measure(Candidate::Own, own, counts.own)?);
-                found.push(measure(Candidate::Average, average, counts.own)?);
-                found.push(measure(Candidate::Stacked, stacked, counts.top)?);
+                found.push(measure(Candidate::Own, own, count)?);
+                found.push(measure(Candidate::Average, average, count)?);
+                found.push(measure(Candidate::Stacked, stacked, count)?);
             } else {
                 let trainer = Trainer { spec, joint: mixed.clone() };
                 found.extend(trainer.compare(&training, validation, tell)?);
             }
-            found.push(measure(Candidate::Mixed, mixed, counts.own + counts.top)?);
+            found.push(measure(Candidate::Mixed, mixed, 2 * count)?);
         }
         if !own_columns.is_empty() && !has_contest {
             tell(AdaptEvent::Warning(format!(
@@ -367,12 +388,12 @@ impl<'a> Adapter<'a> {
                  class to judge them; give more labelled rows"
             )));
         }
-        let mut compared = conclude(found, counts);
+        let mut compared = conclude(found, count, has_contest);
         let report = &mut compared.report;
-        report.own_weight = counts.map(|_| step.weight);
+        report.own_weight = count.map(|_| step.weight);
         if !has_contest {
-            report.kept = counts.map_or(Candidate::Joint, |_| Candidate::Mixed);
-            report.reason = counts.map_or(Reason::NoFolds, |_| Reason::Rule);
+            report.kept = count.map_or(Candidate::Joint, |_| Candidate::Mixed);
+            report.reason = count.map_or(Reason::NoFolds, |_| Reason::Rule);
             let judge = |rival| judge_mixed(&compared.found, rival, validation, spec);
             report.against_own = judge(Candidate::Own);
             report.against_joint = judge(Candidate::Joint).filter(|_| report.unseen);
@@ -388,7 +409,9 @@ impl<'a> Adapter<'a> {
 
     fn plan_last_step(&self, joint: &ModelFile, rows: &BankRows) -> Result<LastStep, LearnError> {
         let ensemble = Ensemble::new(find_trees(joint)?, trees(&joint.state)?);
-        LastStep::new(self.shared, ensemble, self.joint.provenance.class_rows, rows)
+        let spent = joint.noise.as_ref().map(|noise| (noise, joint.count_charges()));
+        let facts = JointFacts { class_rows: self.joint.provenance.class_rows, spent };
+        LastStep::new(self.shared, ensemble, facts, rows)
     }
 
     /// Trains a candidate on all rows, with the numbers of trees that were `compared`.
@@ -402,9 +425,13 @@ impl<'a> Adapter<'a> {
             return self.cover(self.joint);
         }
         tell(AdaptEvent::Step("training on all rows"));
-        let start = match self.bank_rows.as_ref().zip(compared.counts) {
-            Some((rows, counts)) => {
-                self.plan_last_step(self.joint, rows)?.train(rows, counts)?.mixed
+        let start = match self.bank_rows.as_ref().zip(compared.count) {
+            Some((rows, count)) => {
+                let result = self.plan_last_step(self.joint, rows)?.train(rows, count)?;
+                if !compared.has_contest {
+                    return Ok(if kept == Candidate::Own { result.own } else { result.mixed });
+                }
+                result.mixed
             }
             None => self.cover(self.joint)?,
         };

@@ -35,6 +35,8 @@ pub struct MonthlyModels<'a> {
     /// The joint model of an earlier month.
     pub earlier: Option<&'a ModelFile>,
     pub in_use: Option<&'a ModelFile>,
+    /// As [`AdaptInput::keeps_own_trees`](super::AdaptInput::keeps_own_trees).
+    pub keeps_own_trees: bool,
 }
 
 /// The model that a bank should use.
@@ -97,6 +99,9 @@ impl MonthlyModels<'_> {
             .map_or((&joint.file, Seen::Perhaps), |own| (own, Seen::StandInNot));
         let mut compared = adapter.compare(stand_in, &Contest::new(all, &split, seen), tell)?;
         compared.report.prefer_average(&compared.found);
+        if self.keeps_own_trees {
+            compared.keep_own_trees()?;
+        }
         Ok(ComparedMonth { adapter, compared, validation: split.validation })
     }
 

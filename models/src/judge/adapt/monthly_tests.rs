@@ -37,6 +37,7 @@ fn run_months(seed: u64, months: u64, training: Training) -> Vec<[f64; 6]> {
                 joint,
                 earlier: joints.last(),
                 in_use: old.as_ref(),
+                keeps_own_trees: false,
             };
             let month = models.compare(&mut drop).unwrap();
             let (chosen, report) = models.decide(&month, &mut drop).unwrap();
@@ -48,7 +49,7 @@ fn run_months(seed: u64, months: u64, training: Training) -> Vec<[f64; 6]> {
             let adapter = &month.adapter;
             let rows = adapter.bank_rows.as_ref().unwrap();
             let step = adapter.plan_last_step(joint, rows).unwrap();
-            let parts = step.train(rows, month.compared.counts.unwrap()).unwrap();
+            let parts = step.train(rows, month.compared.count.unwrap()).unwrap();
             let average = adapter.cover(joint).unwrap().mix(&adapter.spec, &parts.own, 0.5);
             let [own, average, stacked] = [parts.own, average, parts.stacked]
                 .map(|trees| measure(&adapter.describe(&trees, Candidate::Own).unwrap(), &next));

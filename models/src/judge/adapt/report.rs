@@ -15,6 +15,9 @@ use crate::error::LearnError;
 use crate::learn::adaptation::Candidate;
 use crate::rows::data::Dataset;
 
+const OWN_TREES_ADVICE: &str = "If the other banks' kinds of cases never reach you, --own-trees (own_trees=True in Python) \
+    saves your own trees instead. Your rows cannot show whether they will.";
+
 /// Whether the joint model has seen the validation rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Seen {
@@ -33,6 +36,8 @@ pub(super) enum Reason {
     Rule,
     /// The last step cannot choose its numbers of trees.
     NoFolds,
+    /// The owner has asked for its own trees.
+    Asked,
     LowestLoss,
     /// The average is kept unless another candidate is clearly better.
     AverageFirst,
@@ -236,12 +241,18 @@ impl AdaptReport {
             matches!(self.find_figures(Candidate::Joint), Some(CandidateFigures::Number { .. }));
         let measure = if is_number { "RMSE" } else { "log loss" };
         match self.reason {
-            Reason::Rule => write!(
-                f,
-                "Kept: {kept}, which weigh {:.0} %. A fixed rule mixes them, whatever these figures are. Choose its threshold anew, because it scores \
-                 other banks' kinds of cases lower than the joint model does.",
-                100.0 * self.own_weight.unwrap_or_default()
-            ),
+            Reason::Rule => {
+                let percent = 100.0 * self.own_weight.unwrap_or_default();
+                write!(
+                    f,
+                    "Kept: {kept}, which weigh {percent:.0} %. A fixed rule mixes them, whatever these figures are."
+                )?;
+                match self.against_own {
+                    Some(Verdict::Worse) => write!(f, "\n{OWN_TREES_ADVICE}"),
+                    _ => Ok(()),
+                }
+            }
+            Reason::Asked => write!(f, "Kept as you asked: {kept}"),
             Reason::NoFolds => write!(f, "Kept: {kept}, because {NO_FOLDS}."),
             Reason::LowestLoss => write!(f, "Kept for the lowest {measure}: {kept}"),
             Reason::AverageFirst if kept == Candidate::Average => {

@@ -74,6 +74,7 @@ pub(super) fn adapt_to(
         schema: SchemaDocument::default(),
         hints: Hints::default(),
         kept: Vec::new(),
+        keeps_own_trees: false,
     };
     let mut warnings = Vec::new();
     let outcome = adapt(joint, &input, &mut |event| match event {
@@ -175,6 +176,7 @@ fn later_rows_judge_and_the_schema_file_decides_the_own_columns() {
         schema: SchemaDocument::parse(schema, "schema").unwrap(),
         hints: Hints::default(),
         kept: Vec::new(),
+        keeps_own_trees: false,
     };
     let (model, report) = adapt(&joint.into(), &input, &mut drop).unwrap();
     assert_eq!(report.rows_chosen, "dated from 2026-05-22, of new customers");
@@ -199,6 +201,7 @@ fn a_declared_weight_is_no_input() {
         schema,
         hints: Hints::default(),
         kept: Vec::new(),
+        keeps_own_trees: false,
     };
     assert_eq!(adapt(&joint, &input, &mut drop).unwrap().1.own_columns, ["device"]);
 }

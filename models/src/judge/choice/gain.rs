@@ -5,12 +5,15 @@ use std::ops::Range;
 use serde::Serialize;
 
 use super::super::compare::{JointAndOwn, JointAndOwnErrors, LEAST_ROWS, ModelQuality};
-use crate::learn::metrics::strongest;
+use crate::learn::metrics::{average_precision, strongest};
 
 /// The groups that a jackknife leaves out in turn, and the two-sided 95 % quantile of Student's t for so many.
 const JACKKNIFE: (usize, f64) = (20, 2.093);
 /// Models that differ by less look alike in a table.
 const LEAST_GAIN: f64 = 0.001;
+
+/// For the own and the joint model, the position and the score of each row, from the highest score.
+type Ranks = Option<[Vec<(usize, f64)>; 2]>;
 
 #[derive(Clone)]
 struct PairedRow {
@@ -179,16 +182,16 @@ impl PairedScores {
     ///
     /// Ranks are compared within each bank, and averaged by the banks' rarer rows. One list of all banks' rows would reward the own
     /// models for knowing their bank's rate.
-    fn compare(&self, counts: impl Fn(&usize) -> bool) -> [f64; 2] {
+    fn compare(&self, ranks: &Ranks, counts: impl Fn(&usize) -> bool) -> [f64; 2] {
         let mut sums = [0.0; 2];
         let mut total = 0.0;
         for bank in self.banks.iter().filter(|_| self.classes > 0) {
-            let figures = self.measure(bank.clone().filter(&counts));
-            let GainFigures::Classes(JointAndOwn { rows, positives, .. }) = figures else {
-                continue;
-            };
-            let weight = positives.map_or(rows, |cases| cases.min(rows - cases)) as f64;
-            let [alone, joint] = figures.find_main().1;
+            let is_own = |row: &usize| bank.contains(row) && counts(row);
+            let rows = bank.clone().filter(&counts).count();
+            let cases =
+                bank.clone().filter(&counts).filter(|row| self.rows[*row].truth == 1.0).count();
+            let weight = if self.classes == 2 { cases.min(rows - cases) } else { rows } as f64;
+            let [alone, joint] = self.measure_main(ranks, is_own);
             if weight > 0.0 && (alone + joint).is_finite() {
                 sums[0] += weight * alone;
                 sums[1] += weight * joint;
@@ -198,7 +201,30 @@ impl PairedScores {
         if total > 0.0 {
             return sums.map(|sum| sum / total);
         }
-        self.measure((0..self.rows.len()).filter(counts)).find_main().1
+        self.measure_main(ranks, counts)
+    }
+
+    /// Sorts the rows once for all groups of the jackknife, if the main measure is a plain average precision.
+    fn rank(&self) -> Ranks {
+        let rank = |model: usize| {
+            let mut rows =
+                Vec::from_iter(self.rows.iter().map(|row| row.scores[model][1]).enumerate());
+            rows.sort_unstable_by(|a, b| b.1.total_cmp(&a.1));
+            rows
+        };
+        (self.classes == 2 && !self.is_weighted).then(|| [0, 1].map(rank))
+    }
+
+    fn measure_main(&self, ranks: &Ranks, counts: impl Fn(&usize) -> bool) -> [f64; 2] {
+        let Some(ranks) = ranks else {
+            return self.measure((0..self.rows.len()).filter(counts)).find_main().1;
+        };
+        ranks.each_ref().map(|rows| {
+            let rows = rows.iter().filter(|(row, _)| counts(row));
+            let (scores, cases): (Vec<_>, Vec<_>) =
+                rows.map(|(row, score)| (*score, self.rows[*row].truth == 1.0)).unzip();
+            average_precision(&scores, &cases)
+        })
     }
 
     /// Returns the figures of the rows at these `positions`.
@@ -235,7 +261,7 @@ impl PairedScores {
 
     /// Returns the standard error of the lead, by a jackknife. Each group is a run of rows within each class, because
     /// neighbouring rows can belong to one customer.
-    fn estimate_error(&self, figures: GainFigures) -> f64 {
+    fn estimate_error(&self, ranks: &Ranks, figures: GainFigures) -> f64 {
         let (groups, cases) = (JACKKNIFE.0, self.count_cases());
         let (sizes, mut seen) = ([self.rows.len() - cases, cases], [0, 0]);
         let choose = |row: &PairedRow| {
@@ -244,10 +270,10 @@ impl PairedScores {
             (seen[class] - 1) * groups / sizes[class]
         };
         let group_of = Vec::from_iter(self.rows.iter().map(choose));
-        let leads = Vec::from_iter(
-            (0..groups)
-                .map(|group| figures.measure_lead(self.compare(|row| group_of[*row] != group))),
-        );
+        let leads =
+            Vec::from_iter((0..groups).map(|group| {
+                figures.measure_lead(self.compare(ranks, |row| group_of[*row] != group))
+            }));
         let (count, mean) = (groups as f64, leads.iter().sum::<f64>() / groups as f64);
         libm::sqrt(
             (count - 1.0) / count * leads.iter().map(|lead| (lead - mean).powi(2)).sum::<f64>(),
@@ -264,11 +290,12 @@ impl PairedScores {
     #[must_use]
     pub fn judge(&self) -> Option<Gain> {
         let figures = self.list_figures()?;
-        let compared = self.compare(|_| true);
+        let ranks = self.rank();
+        let compared = self.compare(&ranks, |_| true);
         let lead = figures.measure_lead(compared);
         let is_clear = self.has_enough()
             && lead.abs() >= LEAST_GAIN
-            && lead.abs() > JACKKNIFE.1 * self.estimate_error(figures);
+            && lead.abs() > JACKKNIFE.1 * self.estimate_error(&ranks, figures);
         let verdict = match (is_clear, lead > 0.0) {
             (false, _) => Verdict::WithinChance,
             (true, true) => Verdict::Better,

@@ -31,6 +31,8 @@ pub(crate) struct RowKeys {
     /// Days of the common era, and NaN for a row without a date.
     days: Option<Vec<f64>>,
     customers: Option<Vec<u64>>,
+    /// The rows of each of these.
+    pub(crate) groups: Option<Customers>,
 }
 
 /// Rows that count, by their purpose. A row can have none.
@@ -64,8 +66,9 @@ impl RowKeys {
         let days =
             EventDays::find(table, month).map(|own| own.days.into_iter().map(number).collect());
         let customer = table.options().customer().and_then(|name| table.position(name).ok());
-        let customers = customer.map(|at| Customers::read(table, at).number_rows(table.rows()));
-        Self { days, customers }
+        let groups = customer.map(|at| Customers::read(table, at));
+        let customers = groups.as_ref().map(|groups| groups.number_rows(table.rows()));
+        Self { days, customers, groups }
     }
 
     /// Holds out about so many of the newest rows, or else of the customers. Returns `None` if the table has neither.

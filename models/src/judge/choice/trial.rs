@@ -24,7 +24,7 @@ use super::giveaway::find_giveaways;
 use super::later_rows::{OwnSplit, RowKeys};
 use crate::error::LearnError;
 use crate::judge::adapt::bank_rows::BankRows;
-use crate::judge::adapt::last_step::LastStep;
+use crate::judge::adapt::last_step::{JointFacts, LastStep};
 use crate::learn::boost::{Ensemble, list_held_out, trees};
 use crate::learn::held_out::{Bins, Evaluation};
 use crate::learn::learner::{HeldOutParts, Model, RoundInput, contribute_blocks, learner};
@@ -88,7 +88,7 @@ impl TrialBank {
         let sample = sample_ranked_rows(&rows, is_binary, RANKED_ROWS);
         let last_step = match &job.workload {
             Workload::Boost(spec) if is_binary => {
-                let is_out = list_held_out(spec, &rows)?;
+                let is_out = list_held_out(spec, &rows, keys.groups.as_ref())?;
                 let mut is_training = vec![false; rows.rows];
                 training.iter().for_each(|row| is_training[*row] = true);
                 let seen = BankRows::new(&rows, &keys).keep(|row| !is_out[row]);
@@ -150,13 +150,9 @@ impl Trial {
             return self.job.workload.name().to_owned();
         };
         if spec.has_rules() {
-            return format!("{} private rules of {} conditions", spec.trees, spec.depth);
+            return format!("{} private rules of {} conditions", spec.count_rules(), spec.depth);
         }
-        let kind = match (spec.is_private(), spec.is_sealed()) {
-            (true, _) => "private",
-            (false, true) => "sealed",
-            (false, false) => "exact",
-        };
+        let kind = if spec.is_sealed() { "sealed" } else { "exact" };
         format!("{} {kind} trees of depth {}", spec.trees, spec.depth)
     }
 
@@ -239,11 +235,13 @@ impl Trial {
         let all_rows = self.banks.iter().filter_map(|bank| bank.last_step.as_ref());
         let all_rows = all_rows.map(|rows| rows.seen.count_all());
         let class_rows = all_rows.reduce(|[a, b], [c, d]| [a + c, b + d]);
-        let step = LastStep::new(spec, Ensemble::new(spec, trees(model)?), class_rows, seen)?;
-        let rows = &seen.keep(|row| is_training[row] || !is_trial);
+        let spent = self.job.privacy.noise().map(|noise| (noise, workload.charges()));
+        let rows = &seen.keep(|row| is_training[row] || !is_trial).thin();
+        let facts = JointFacts { class_rows, spent };
+        let step = LastStep::new(spec, Ensemble::new(spec, trees(model)?), facts, &seen.thin())?;
         let mut adapted = joint.clone();
-        if let Some(counts) = step.choose_counts(rows)? {
-            adapted.replace_joint(step.score(&step.train(rows, counts)?, &parts.held_out)?);
+        if let Some(count) = step.choose_count(rows)? {
+            adapted.replace_joint(step.score(&step.train(rows, count)?, &parts.held_out)?);
         }
         Ok(BankScores { joint, adapted: Some(adapted) })
     }

@@ -11,7 +11,7 @@ use quorate_protocols::workload::{BoostSpec, JobTerms, Workload};
 
 use crate::draw::RandomDraws;
 use crate::judge::choice::trial::train_in_clear;
-use crate::learn::model_file::ModelFile;
+use crate::learn::model_file::{ModelFile, OpenedRound};
 use crate::rows::fit::FittedBlocks;
 use crate::sample_jobs::name;
 use crate::schema_file::SchemaDocument;
@@ -193,6 +193,7 @@ impl Training {
         );
         let state =
             train_in_clear(&job, &Vec::from_iter(rows.iter().map(|rows| ("bank", rows))), &keys);
-        ModelFile::new(&job, state.unwrap(), Vec::new())
+        let open = |round| OpenedRound { round, attempt: 0, members: Vec::new() };
+        ModelFile::new(&job, state.unwrap(), (0..job.workload.rounds()).map(open).collect())
     }
 }

@@ -97,10 +97,8 @@ fn plan(files: &[ModelFile], member: Option<&str>) -> Result<AuditSpec, LearnErr
     let states: Vec<(u32, &ModelState)> =
         files.iter().map(|file| (round(file), &file.state)).collect();
     let mut training = AuditedTraining::new(&last.workload, last.code, &states);
-    training.claimed = last.noise.as_ref().map(|noise| {
-        let charges = u32::try_from(last.history.len()).unwrap_or(u32::MAX);
-        (noise.epsilon_of(charges), noise.delta)
-    });
+    training.claimed =
+        last.noise.as_ref().map(|noise| (noise.epsilon_of(last.count_charges()), noise.delta));
     let mut schema = last.schema()?.clone();
     let member = match member.map(|text| text.split_once('=')) {
         None if last.workload.holds_out() => None,

@@ -57,6 +57,9 @@ pub(super) struct BinnedBlock {
     /// What each row weighs in the growing private tree, unless that is computed anew in each round.
     #[serde(skip)]
     pub(super) private_weights: Vec<f64>,
+    /// What a softened label takes from each row's gradient. Empty if the labels are the true ones.
+    #[serde(skip)]
+    softening: Vec<i32>,
     /// The slopes of growing bundles, for each output.
     slopes: BTreeMap<u32, Vec<Vec<RowSlopes>>>,
     /// For growing iterations that use a sample, whether each row is in it.
@@ -146,6 +149,19 @@ impl BinnedBlock {
     /// Returns so many rows that are only scored.
     pub(super) fn unlabelled(columns: Arc<[BinnedColumn]>, rows: usize, scores: Vec<i64>) -> Self {
         Self { columns, labels: vec![NOT_COUNTED; rows], scores, ..Self::default() }
+    }
+
+    /// Starts the rows from these `scores`, and mixes the share `inertia` of each one's probability into its label.
+    #[expect(clippy::cast_possible_truncation, reason = "a share of a gradient")]
+    pub(super) fn start_from(&mut self, spec: &BoostSpec, scores: &[i64], inertia: f64) {
+        self.scores = scores.to_vec();
+        // The gradient for the mixed label is the usual one, less that share of the first.
+        let first =
+            compute_slopes((spec, 1.0), (0, 0), &self.labels, (scores, &self.keys)).concat();
+        self.softening = first
+            .iter()
+            .map(|[gradient, _]| (inertia * f64::from(*gradient)).round() as i32)
+            .collect();
     }
 
     /// Returns the rows that are `kept`, of a block that no round has used.
@@ -271,12 +287,16 @@ impl BinnedBlock {
                     }
                 }
                 PlanStep::Renew { bundle, level } => {
-                    let own = compute_slopes(
+                    let mut own = compute_slopes(
                         (spec, plan.reach),
                         (*bundle, *level),
                         &self.labels,
                         (&reached, &self.keys),
                     );
+                    for ([gradient, _], softening) in own.iter_mut().flatten().zip(&self.softening)
+                    {
+                        *gradient -= softening;
+                    }
                     self.slopes.insert(*bundle, own);
                 }
             }

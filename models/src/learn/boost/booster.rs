@@ -54,6 +54,9 @@ pub struct Booster {
     validated: usize,
     /// Number of the best sealed trees, once the validation rows have their scores.
     best: Option<usize>,
+    /// The score that each row starts from, and the inertia of its label, until the bins are known.
+    #[serde(skip)]
+    start: Option<(Vec<i64>, f64)>,
 }
 
 impl Booster {
@@ -69,6 +72,23 @@ impl Booster {
     ) -> Result<Vec<i64>, LearnError> {
         let words = Self::sum(kept, spec, state, BlockSource::Whole(data))?;
         Ok(Self::finish(spec, state, words)?.1)
+    }
+
+    /// Returns a booster for [trees on top](super::OwnTraining::on_top_of) of the `scores` of these rows.
+    pub(super) fn starting_from(
+        spec: &BoostSpec,
+        data: &Dataset,
+        scores: Vec<i64>,
+        inertia: f64,
+    ) -> Result<Self, LearnError> {
+        let rows = BlockSource::Whole(data);
+        let held_out = choose_held_out(spec, rows)?;
+        Ok(Self {
+            sizes: rows.list_sizes(),
+            held_out,
+            start: Some((scores, inertia)),
+            ..Self::default()
+        })
     }
 
     /// Returns blocks without values, if the round that starts from `state` needs only what this booster keeps.
@@ -220,6 +240,13 @@ impl Booster {
         for (training, validation, _) in blocks {
             self.training.extend(training);
             self.validation.extend(validation);
+        }
+        if let Some((scores, inertia)) = self.start.take() {
+            let mut rest = scores.as_slice();
+            for block in &mut self.training {
+                let scores = rest.split_off(..block.rows()).ok_or(LearnError::State)?;
+                block.start_from(spec, scores, inertia);
+            }
         }
         Ok(layout)
     }

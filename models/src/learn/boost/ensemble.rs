@@ -2,10 +2,11 @@
 
 use quorate_protocols::internal::{Binning, TreeRules};
 use quorate_protocols::model::{Boost, BoostTree, ModelState};
-use quorate_protocols::workload::{BoostSpec, Buckets, NextSpec, Workload};
+use quorate_protocols::workload::{BoostSpec, Buckets, DEFAULT_CODE, NextSpec, Workload};
 
 use super::super::LearnError;
-use super::{BinnedRows, SCORE_UNIT, SLOPE_UNIT, leanings};
+use super::{BinnedRows, SCORE_UNIT, SLOPE_UNIT, leanings, trees};
+use crate::learn::plaintext_reference::train_alone_until;
 use crate::rows::data::Dataset;
 
 /// Trees, with the [places](Buckets::place) at which the bins of each number begin.
@@ -34,6 +35,24 @@ impl Ensemble {
         let lists = boost.cuts.iter().take(list_numbers(spec).iter().flatten().count());
         let cuts = lists.map(|cuts| cuts.iter().map(to_place).filter(|cut| *cut < end).collect());
         Self { cuts: cuts.collect(), base: boost.base, trees: boost.chosen(spec).to_vec() }
+    }
+
+    /// Returns the bins and the initial score of a training on these rows, without trees.
+    pub(crate) fn find_start(spec: &BoostSpec, rows: &Dataset) -> Result<Self, LearnError> {
+        let has_bins = |state: &ModelState| Ok(trees(state)?.round == spec.first_round(0));
+        let state = train_alone_until(&spec.clone().into(), &DEFAULT_CODE, rows, has_bins)?;
+        Ok(Self::new(spec, trees(&state)?))
+    }
+
+    /// Returns the initial score.
+    pub(crate) const fn read_base(&self) -> i64 {
+        self.base
+    }
+
+    /// Returns each row's score, for trees with one output.
+    pub(crate) fn score(&self, spec: &BoostSpec, data: &Dataset) -> Result<Vec<i64>, LearnError> {
+        let (spec, boost) = self.to_boost(spec);
+        Ok(BinnedRows::new(&spec, &boost, data)?.scores(&spec, &boost).concat())
     }
 
     /// Returns the same function, on the cuts that its splits use and all those of `other`.
@@ -74,19 +93,25 @@ impl Ensemble {
 
     /// Returns the trees whose score is that of `other` times its `weight`, plus that of these trees times the rest.
     pub(crate) fn mix(&self, spec: &BoostSpec, other: &Self, weight: f64) -> Self {
-        let mut both = self.align(spec, other).scale_from(0, 1.0 - weight);
-        both.trees.extend(other.rebin(spec, both.cuts.clone()).scale_from(0, weight).trees);
+        let both = self.clone().scale(1.0 - weight).stack(spec, &other.clone().scale(weight));
         let gap = (other.base - self.base) as f64 * SCORE_UNIT;
         both.shift(weight * gap)
     }
 
-    /// Returns these trees, with the values of those from number `first` on times a `factor`.
+    /// Returns these trees followed by those of `other`, whose initial score is dropped.
+    pub(crate) fn stack(&self, spec: &BoostSpec, other: &Self) -> Self {
+        let mut both = self.align(spec, other);
+        both.trees.extend(other.rebin(spec, both.cuts.clone()).trees);
+        both
+    }
+
+    /// Returns these trees, with their values times a `factor`.
     #[expect(
         clippy::cast_possible_truncation,
         reason = "exports hold values with single precision"
     )]
-    pub(crate) fn scale_from(mut self, first: usize, factor: f64) -> Self {
-        for node in self.trees.iter_mut().skip(first).flat_map(|tree| &mut tree.nodes) {
+    fn scale(mut self, factor: f64) -> Self {
+        for node in self.trees.iter_mut().flat_map(|tree| &mut tree.nodes) {
             node.leaf = (node.leaf as f64 * factor) as f32 as i64;
         }
         self
@@ -135,8 +160,13 @@ impl Ensemble {
         u32::try_from(self.trees.len() / spec.outputs()).unwrap_or(u32::MAX)
     }
 
+    /// Returns the number of trees that have a split.
+    pub(crate) fn count_split_trees(&self) -> usize {
+        self.trees.iter().filter(|tree| tree.nodes.len() > 1).count()
+    }
+
     /// `spec` may have further columns after those of these trees.
-    fn to_boost(&self, spec: &BoostSpec) -> (BoostSpec, Boost) {
+    pub(super) fn to_boost(&self, spec: &BoostSpec) -> (BoostSpec, Boost) {
         let most_cuts = self.cuts.iter().map(Vec::len).max().unwrap_or(0);
         let bins = u32::try_from(most_cuts + 1).unwrap_or(u32::MAX).max(3);
         let spec = BoostSpec { trees: self.count_trees(spec).max(1), bins, ..spec.clone() };

@@ -61,10 +61,8 @@ pub(super) fn explain(
 
 /// Trees that are added to so many.
 const OLD_FOR_ONE: u32 = 5;
-/// Private trees that are added, which suit a month's part of a year's budget.
-const PRIVATE_TREES: u32 = 3;
-/// The same for private rules.
-const PRIVATE_RULES: u32 = 8;
+/// The rounds in which further private rules begin. They suit a month's part of a year's budget.
+const RULE_ROUNDS: u32 = 8;
 
 /// A party in the training of boosted trees.
 struct BoostLearner {
@@ -241,9 +239,8 @@ impl Learner for BoostLearner {
         let grown = boost.chosen(&self.spec);
         let trees = u32::try_from(grown.len() / self.spec.outputs()).unwrap_or(u32::MAX);
         let usual = if self.spec.has_rules() {
-            PRIVATE_RULES
-        } else if self.spec.is_private() {
-            PRIVATE_TREES
+            let classes = u32::try_from(self.spec.outputs()).unwrap_or(u32::MAX);
+            (RULE_ROUNDS * self.spec.count_tracks()).div_ceil(classes)
         } else {
             (trees / OLD_FOR_ONE).max(10)
         };

@@ -17,6 +17,7 @@ mod histogram;
 mod joined;
 mod learner;
 mod own_export;
+mod own_training;
 mod placed;
 mod plan;
 mod portable;
@@ -46,8 +47,9 @@ pub use foreign::XgboostFile;
 pub(super) use learner::USUAL;
 #[doc(hidden)]
 pub use learner::with_real_target;
-pub(crate) use placed::list_held_out;
+pub(crate) use own_training::OwnTraining;
 pub use placed::split;
+pub(crate) use placed::{choose_held_out, list_held_out};
 pub use shapley::contributions;
 pub(crate) use xgboost::convert_to_xgboost;
 pub use xgboost::{feature_names, features, to_xgboost, xgboost_names};

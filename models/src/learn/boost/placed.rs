@@ -13,6 +13,7 @@ use super::super::held_out::choose_by_values;
 use super::slopes::draw;
 use super::{ValueSource, find_bins, list_sources, missing_place, place, places, rows_of};
 use crate::rows::blocks::{BlockSource, BlockView};
+use crate::rows::customers::Customers;
 use crate::rows::data::{Dataset, real_value};
 use crate::rows::roles::numbers_equal_rows;
 use crate::rows::roles::{
@@ -205,7 +206,7 @@ const fn find_class(label: u32, classes: usize) -> usize {
 }
 
 /// Returns for each row of each block whether no tree sees it.
-pub(super) fn choose_held_out(
+pub(crate) fn choose_held_out(
     spec: &BoostSpec,
     rows: BlockSource<'_>,
 ) -> Result<Vec<Vec<bool>>, LearnError> {
@@ -221,12 +222,22 @@ pub(super) fn choose_held_out(
     } else if numbers_equal_rows(spec) {
         draw_equal_rows_apart(spec, rows)?
     } else {
-        return rows.map(|block| {
+        let choose = |block: BlockView<'_>| {
             Ok(choose_by_values(&block.load()?.keep_inputs(schema), spec.seed, permille))
-        });
+        };
+        let mut all = rows.map(choose)?.concat();
+        keep_customers_whole(spec, rows.find_customers(), &mut all);
+        all
     };
     let mut all = all.into_iter();
     Ok(sizes.into_iter().map(|size| all.by_ref().take(size).collect()).collect())
+}
+
+/// From edition 10 on, a customer's rows pay either for the training or for the validation.
+fn keep_customers_whole(spec: &BoostSpec, customers: Option<&Customers>, is_out: &mut [bool]) {
+    if let Some(customers) = customers.filter(|_| spec.has_paired_rules()) {
+        customers.hold_out(spec.seed, spec.held_out_permille, is_out);
+    }
 }
 
 /// The choice of exact trees with `ValidationRule::ByPosition`, which draw each of a party's equal rows by itself.
@@ -248,10 +259,16 @@ fn draw_equal_rows_apart(spec: &BoostSpec, rows: BlockSource<'_>) -> Result<Vec<
 }
 
 /// Returns for each row whether it is a validation row.
-pub(crate) fn list_held_out(spec: &BoostSpec, data: &Dataset) -> Result<Vec<bool>, LearnError> {
+pub(crate) fn list_held_out(
+    spec: &BoostSpec,
+    data: &Dataset,
+    customers: Option<&Customers>,
+) -> Result<Vec<bool>, LearnError> {
     let known = KnownPlaces::default();
     BlockSource::Whole(data).map(|block| PlacedBlock::new(spec, block, &known).map(drop))?;
-    Ok(choose_held_out(spec, BlockSource::Whole(data))?.concat())
+    let mut is_out = choose_held_out(spec, BlockSource::Whole(data))?.concat();
+    keep_customers_whole(spec, customers, &mut is_out);
+    Ok(is_out)
 }
 
 /// The rows that trees see, and those that are held out.
@@ -259,7 +276,7 @@ pub(crate) fn list_held_out(spec: &BoostSpec, data: &Dataset) -> Result<Vec<bool
 /// # Errors
 /// [`LearnError::State`] when the rows are of another schema.
 pub fn split(spec: &BoostSpec, data: &Dataset) -> Result<(Dataset, Dataset), LearnError> {
-    let is_out = list_held_out(spec, data)?;
+    let is_out = list_held_out(spec, data, None)?;
     let (out, seen): (Vec<usize>, Vec<usize>) = (0..data.rows).partition(|row| is_out[*row]);
     Ok((data.select(&seen), data.select(&out)))
 }

@@ -8,6 +8,7 @@ mod roles;
 mod rules;
 mod sampled;
 mod sealed;
+mod targets;
 
 use std::path::Path;
 
@@ -613,22 +614,17 @@ fn staggered_and_bundled_trees_are_as_good_as_sequential_trees() {
     assert!(bundled < sequential + 0.003, "{sequential} {bundled}");
 }
 
-/// With noise, a round of several levels is sized for all of them. New jobs avoid that.
 #[test]
-fn jobs_with_noise_or_of_earlier_clients_grow_trees_one_after_another() {
+fn jobs_of_earlier_clients_grow_trees_one_after_another() {
     let (spec, _) = credit(&credit_table(), 100);
-    let edition = |edition: u8, has_noise: bool| {
-        let terms = JobTerms { parties: 3, has_noise, ..JobTerms::default() };
+    let edition = |edition: u8| {
+        let terms = JobTerms { parties: 3, ..JobTerms::default() };
         match Workload::Boost(BoostSpec { edition, ..spec.clone() }).settled(&terms) {
             Workload::Boost(settled) => settled.edition,
             _ => 0,
         }
     };
-    assert_eq!(
-        [edition(1, false), edition(2, false), edition(3, true), edition(3, false)],
-        [2, 2, 2, 3]
-    );
-    assert_eq!([edition(4, true), edition(4, false)], [2, 4]);
+    assert_eq!([1, 2, 3, 4].map(edition), [2, 2, 3, 4]);
     assert!(spec.is_staggered() && !BoostSpec { learning_rate: 0.9, ..spec }.is_staggered());
 }
 

@@ -6,7 +6,7 @@
 
 pub mod drift;
 mod groups;
-mod noisy_scores;
+pub(super) mod noisy_scores;
 pub(crate) mod slice_doubts;
 mod text;
 pub mod versus;

@@ -44,7 +44,7 @@ fn weigh_step(lower: Bin, upper: Bin) -> f64 {
 }
 
 /// Returns the average precision if so many neighbouring bins count as one, from bin `skipped` on.
-fn measure_precision(bins: &[[f64; 2]], width: usize, skipped: usize) -> f64 {
+pub(crate) fn measure_precision(bins: &[[f64; 2]], width: usize, skipped: usize) -> f64 {
     let (lowest, rest) = bins.split_at(skipped.min(bins.len()));
     let (mut area, mut cases, mut rows) = (0.0, 0.0, 0.0);
     for group in rest.chunks(width).rev().chain([lowest]).filter(|group| !group.is_empty()) {

@@ -30,6 +30,7 @@ pub use crate::workload::boost::precision::shorten;
 pub use crate::workload::boost::private::{FULL_ODDS, PrivateStep};
 pub use crate::workload::boost::private_bins::{CLASS_WEIGHT, PRIVATE_CELLS};
 pub use crate::workload::boost::private_noise::PrivateNoise;
+pub use crate::workload::boost::private_validation::VALIDATION_CELLS;
 pub use crate::workload::boost::sealed::{LOSS_CLIP, SealingTerms, TABLE_CELLS};
 
 use crate::checks::{Check, is_disabled};
@@ -141,7 +142,7 @@ pub(crate) fn check(manifest: &Manifest) -> Result<(), Rejection> {
     }
     if remedies.is_empty() {
         if spec.is_private() {
-            PrivateNoise::of(spec, manifest.privacy.noise(), 0)?;
+            PrivateNoise::of(spec, manifest.privacy.noise(), 0, 0)?;
         }
         return spec.find_sealed_fault(manifest.max_parties).map_or(Ok(()), bad);
     }

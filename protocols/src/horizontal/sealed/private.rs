@@ -18,7 +18,7 @@ impl Manifest {
     #[doc(hidden)]
     #[must_use]
     pub fn warn_of_few_cases(&self, first: &OpenedSum) -> Option<String> {
-        self.workload.has_private_trees().then_some(())?;
+        (self.workload.has_private_trees() && self.opens_class_rows()).then_some(())?;
         let [negative, positive] = read_classes(first.body.split_last()?.1);
         Some(format!("{}. {}", self.doubt_cases(negative.min(positive))?, Self::CANCEL_ADVICE))
     }
@@ -33,7 +33,7 @@ impl Manifest {
     #[must_use]
     pub fn doubt_cases(&self, cases: f64) -> Option<String> {
         let is_new = self.workload.has_private_trees() && self.workload.continued().is_none();
-        let (noise, rounds) = (self.privacy.noise().filter(|_| is_new)?, self.workload.rounds());
+        let (noise, rounds) = (self.privacy.noise().filter(|_| is_new)?, self.workload.charges());
         let needed = count_needed_cases(noise.multiplier, rounds);
         (cases < needed).then(|| {
             format!(

@@ -90,7 +90,7 @@ impl SealedRound {
         let open = size(spec.count_open(whole));
         let (sealed, candidates) = (HEAD..words - open, spec.count_candidates());
         let (rule, variance) = if spec.is_private() {
-            let noise = PrivateNoise::of(spec, manifest.privacy.noise(), whole)?;
+            let noise = PrivateNoise::of(spec, manifest.privacy.noise(), whole - round, whole)?;
             (SearchRule::Private(noise.choice), noise.variance)
         } else {
             let rule = spec.split_rule(spec.most_dropped_bits());

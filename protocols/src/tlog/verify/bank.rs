@@ -53,6 +53,7 @@ impl BankRecords {
             .map(|(.., step)| (step.round, step.attempt))
             .collect();
         job.unused_submissions = unused.intersection(&aborted).copied().collect();
+        rounds.retain(|round| audit.is_charged(*round));
         if let Some(noise) = &audit.manifest.as_ref().and_then(|manifest| manifest.charged_noise())
             && !rounds.is_empty()
         {

@@ -243,6 +243,11 @@ impl<'a> JobAudit<'a> {
         }
     }
 
+    /// Returns whether a round costs anything, if the job has noise.
+    pub(super) fn is_charged(&self, round: u32) -> bool {
+        self.manifest.as_ref().and_then(|own| own.workload.find_uncharged_round()) != Some(round)
+    }
+
     pub(super) fn check(
         &self,
         model: Option<&(&str, ClaimedModel)>,
@@ -279,7 +284,8 @@ impl<'a> JobAudit<'a> {
                     format!("{name}: event {seq} of {service} reports a release, but its entry names no set")
                 });
             }
-            let rounds = self.replay(log, entries, report);
+            let mut rounds = self.replay(log, entries, report);
+            rounds.retain(|round, _| self.is_charged(*round));
             let aborts = steps.iter().filter(|(_, step)| step.kind == StepKind::Tombstone);
             aborted.extend(aborts.map(|(_, step)| (step.round, step.attempt)));
             let count = rounds.values().filter(|own| own.vote.is_some() || own.is_released).count();
@@ -377,6 +383,7 @@ impl<'a> JobAudit<'a> {
                     report.expect((E5, if_missing), is_due, || {
                         describe("voted in a retry without aborting the previous attempt")
                     });
+                    let rho = if self.is_charged(round) { rho } else { Some(0) };
                     report.require(E10, rho.is_none_or(|rho| rho == step.rho()), || {
                         describe("charged another amount than the manifest specifies")
                     });

@@ -231,14 +231,34 @@ fn list_columns(spec: &BoostSpec, boost: &Boost, iteration: u32) -> Vec<ColumnSp
 #[must_use]
 pub fn draw_sides(spec: &BoostSpec, boost: &Boost) -> Vec<Side> {
     let mut rng = seeded("quorate/boost-sides/1", spec, &encode(&(boost.round, boost.base)));
-    let (ranges, mut sides) = (spec.count_side_candidates() as u64, Vec::new());
-    for own in list_columns(spec, boost, spec.growing(boost.round).start) {
-        for (range, is_right) in (0..ranges).flat_map(|range| [(range, false), (range, true)]) {
-            let split = (range * own.count() + below(&mut rng, own.count())) / ranges;
-            sides.push(Side { split: own.make_candidate(split), is_right });
-        }
+    SideDraw::new(spec, boost).draw(&mut rng)
+}
+
+/// The splits from which a round of private trees draws its sides.
+pub(super) struct SideDraw {
+    columns: Vec<ColumnSplits>,
+    /// The candidates of each side in a column.
+    ranges: u64,
+}
+
+impl SideDraw {
+    pub(super) fn new(spec: &BoostSpec, boost: &Boost) -> Self {
+        let columns = list_columns(spec, boost, spec.growing(boost.round).start);
+        Self { columns, ranges: spec.count_side_candidates() as u64 }
     }
-    sides
+
+    pub(super) fn draw(&self, rng: &mut ChaCha20Rng) -> Vec<Side> {
+        let mut sides = Vec::new();
+        for own in &self.columns {
+            for (range, is_right) in
+                (0..self.ranges).flat_map(|range| [(range, false), (range, true)])
+            {
+                let split = (range * own.count() + below(rng, own.count())) / self.ranges;
+                sides.push(Side { split: own.make_candidate(split), is_right });
+            }
+        }
+        sides
+    }
 }
 
 /// Returns the candidates of a tree, by its number among all trees. Room that a column with few values leaves goes to the others.

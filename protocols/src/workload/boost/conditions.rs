@@ -6,7 +6,7 @@
 use super::candidates::{Candidate, Side};
 use super::{BoostNode, BoostSplit, BoostTree};
 
-/// Most conditions of a rule. A round then has at most 20 places, for which the proof has room.
+/// Most conditions of a rule. A round then has at most 40 places, for which the proof has room.
 pub const MOST_CONDITIONS: usize = 6;
 
 /// A set of rows that a rule can require.

@@ -16,6 +16,7 @@ pub(crate) mod private;
 pub(crate) mod private_bins;
 pub(crate) mod private_noise;
 pub(crate) mod private_rules;
+pub(crate) mod private_validation;
 pub(crate) mod rules;
 mod schedule;
 pub(crate) mod sealed;
@@ -50,7 +51,7 @@ pub(super) const DEFINITION: WorkloadDefinition = WorkloadDefinition {
     summary: "Boosted trees, as XGBoost grows them",
     python_class: "Boost",
     python_method: "fit",
-    examples: &[example!("boost"), example!("boost-private")],
+    examples: &[example!("boost")],
     documentation: r#"
 [Private and sealed trees](concepts.md#kinds-of-trees) open only the model. Exact trees open histograms, and the rest of this section
 describes them.
@@ -71,9 +72,6 @@ that many rows share gets its own bin.
 The sums describe nodes and bins with few rows, and two sums that differ by one party reveal that party's contribution.
 With `exact = true`, the rules for [exact counts](#exact-counts) therefore apply. Every party of the job must contribute
 to every sum, and there must be at least `colluders` + 3 parties.
-
-With noise, the unit must be `record` and the mechanism must be `gaussian`. With `shared_noise = true`, whose epsilon
-holds only if few members collude, use `splits = "random"`, a `learning_rate` of 0.3 and an `l2` of about 50.
 
 Training again on unchanged tables with other settings reveals more about how the rows lie between two splits. Search
 for settings with [`[tune]`](#tune) first.
@@ -125,7 +123,7 @@ pub struct BoostSpec {
     #[serde(default = "defaults::bins")]
     pub bins: u32,
     /// Whether the bins follow the parties' rows. Otherwise they follow the declared range and widen by a constant
-    /// factor from its centre. With `[privacy]`, only private trees can use `true`. Default: `true`.
+    /// factor from its centre. Private trees require `true`. Default: `true`.
     #[serde(default = "defaults::sketch")]
     pub sketch: bool,
     /// Factor by which each tree is scaled. Default: usually 0.1 ([details](training.md#settings));
@@ -140,8 +138,7 @@ pub struct BoostSpec {
     #[serde(default)]
     pub gamma: f64,
     /// Minimum number of rows in a bin, over all parties. In sealed trees, it also sets the least sum of
-    /// second derivatives on each side of a split, after noise. A leaf of exact trees has at least 4 rows, or with noise at least
-    /// `min_rows`. Default: `20`. Limits: 1 to 2^30, or to 2^20 for sealed trees.
+    /// second derivatives on each side of a split, after noise. A leaf of exact trees has at least 4 rows. Default: `20`. Limits: 1 to 2^30, or to 2^20 for sealed trees.
     #[serde(default = "defaults::min_rows")]
     pub min_rows: u32,
     /// Fraction of the rows that each tree uses, drawn from `seed`. Default: `1.0`. Limits: 0.01 to 1.
@@ -159,15 +156,15 @@ pub struct BoostSpec {
     /// The best trees are kept. With 0, there is no early stopping. Default: `0`. Limits: requires `validation_fraction`.
     #[serde(default)]
     pub patience: u32,
-    /// Maximum number of rows of one party. Default: 2^32 for all parties together, or 1,048,576 for exact trees with noise or
+    /// Maximum number of rows of one party. Default: 2^32 for all parties together, or 1,048,576 for exact trees
     /// with another scheme or modulus. Limits: 1,000 to 2^40.
     #[serde(default = "default_rows")]
     pub max_rows: u64,
     /// Seed of all random choices. Default: `0`.
     #[serde(default)]
     pub seed: u64,
-    /// [Version of the rules](spec/sealed.md#editions) for bins, leaves and the order of growth. Default: 8 for sealed trees, 9 for
-    /// private ones or 7 if they are deeper than 6, otherwise 2 to 4. Limits: 2 to 4, or 7 to 9.
+    /// [Version of the rules](spec/sealed.md#editions) for bins, leaves and the order of growth. Default: 8 for sealed trees, 10 for
+    /// private ones, otherwise 2 to 4. Limits: 2 to 4, or 8 to 10.
     #[serde(default = "defaults::first_edition")]
     pub edition: u8,
     /// Maximum value of a leaf before the learning rate, in log-odds (`max_delta_step` in XGBoost). It keeps the first
@@ -191,8 +188,7 @@ pub enum Splits {
     /// Where the loss falls most: a round for each level of a tree.
     #[default]
     Best,
-    /// By lot, from the seed: a round for each tree, which opens the sums of its leaves alone. The same noise harms
-    /// such trees least.
+    /// By lot, from the seed: a round for each tree, which opens the sums of its leaves alone.
     Random,
 }
 
@@ -450,8 +446,7 @@ impl BoostSpec {
         let has_few_cells = self.widths().fold(1, u64::saturating_mul) < rows;
         let is_coarse = (has_few_cells || self.features().all(|levels| levels.is_some()))
             && Self { pair_bits: 0, ..self.clone() }.has_rounds_within(MAX_DIM);
-        let pair_bits =
-            if terms.has_noise || is_coarse { 0 } else { pair_bits(self.schema.weigh_rows(rows)) };
+        let pair_bits = if is_coarse { 0 } else { pair_bits(self.schema.weigh_rows(rows)) };
         Self { pair_bits, ..self }
     }
 
@@ -525,16 +520,14 @@ impl BoostSpec {
 
     /// Returns the settings with the edition that a new job follows.
     ///
-    /// Trees grow one after another if the job asks for it, if a round would otherwise be too long, or with noise. A round
-    /// with several levels needs more noise than the same levels in rounds of their own.
-    pub(super) fn with_current_edition(self, has_noise: bool) -> Self {
+    /// Trees grow one after another if the job asks for it, or if a round would otherwise be too long.
+    pub(super) fn with_current_edition(self) -> Self {
         // A later edition may promise more than exact trees, so it stays, and the check rejects it.
         if self.is_sealed() || self.edition > LAST_EDITION {
             return self;
         }
         let staggered = Self { edition: STAGGERED_EDITION, ..self.clone() };
-        let edition = if has_noise || !self.is_staggered() || !staggered.has_rounds_within(MAX_DIM)
-        {
+        let edition = if !self.is_staggered() || !staggered.has_rounds_within(MAX_DIM) {
             SEQUENTIAL_EDITION
         } else if self.is_bundled() && self.has_rounds_within(MAX_DIM) {
             BOOST_EDITION
@@ -587,7 +580,8 @@ impl Summed for BoostSpec {
         let first =
             (self.first_round(0) + self.tree_rounds() + u32::from(self.is_staggered())).min(end);
         // The last bundle can be smaller than the others, so the round in which it begins can differ too.
-        let ending = self.bundles_at_a_time() + u32::from(self.is_bundled());
+        let ending =
+            self.bundles_at_a_time() + u32::from(self.is_bundled() || self.has_paired_rules());
         let last = (end + 1).saturating_sub(ending).max(first);
         (0..first).chain(last..=end).collect()
     }
@@ -663,7 +657,7 @@ impl Summed for BoostSpec {
     }
 
     fn tells(&self) -> String {
-        let trees = self.trees;
+        let trees = if self.has_rules() { self.count_rules() } else { self.trees };
         let describe_sealed = |noise: &str| {
             format!(
                 "up to {trees} trees whose {noise}, and counts with noise: of each numeric column without the class, of each \
@@ -686,8 +680,14 @@ impl Summed for BoostSpec {
             }
             TreeKind::Sealed => describe_sealed("splits and values carry noise"),
             TreeKind::Private => format!(
-                "{trees} private trees, and counts of each numeric column and of each class. All of these carry the servers' \
-                 noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload"
+                "{trees} private trees, and counts of each numeric column and of {}. All of these carry the servers' \
+                 noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload",
+                match self.real {
+                    Some(_) => "the target",
+                    None if self.opens_validation() =>
+                        "each class, also of the validation rows by their scores",
+                    None => "each class",
+                }
             ),
         }
     }
@@ -707,10 +707,8 @@ impl Summed for BoostSpec {
 
     fn settled(&self, terms: &JobTerms) -> Option<Workload> {
         let held_out_permille = terms.held_out_permille.unwrap_or(self.held_out_permille);
-        // The sketch of exact trees would drown in noise.
-        let sketch = self.sketch && (!terms.has_noise || self.is_private());
-        let settled = Self { held_out_permille, sketch, ..self.clone() }.with_room(terms);
-        Some(Workload::Boost(settled.with_current_edition(terms.has_noise)))
+        let settled = Self { held_out_permille, ..self.clone() }.with_room(terms);
+        Some(Workload::Boost(settled.with_current_edition()))
     }
 }
 

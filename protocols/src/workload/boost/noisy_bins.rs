@@ -237,8 +237,15 @@ impl Boost {
             return Some(&self.cuts);
         }
         let (landmarks, cuts) = self.cuts.split_last()?;
-        let has_mark = spec.is_blurred() || spec.has_rules();
-        (landmarks.len() == cuts.len() + usize::from(has_mark)).then_some(cuts)
+        let marks = if spec.has_rules() { spec.outputs() } else { spec.is_blurred().into() };
+        (landmarks.len() == cuts.len() + marks).then_some(cuts)
+    }
+
+    /// Returns the landmarks of private rules that follow the medians: whether two classes have few cases, the rows of more
+    /// classes, or the bits of a number's deviation.
+    pub(super) fn read_target_marks(&self, spec: &BoostSpec) -> &[u32] {
+        let medians = usize::try_from(count_numbers(spec)).unwrap_or(usize::MAX);
+        self.read_landmarks(spec).and_then(|own| own.get(medians..)).unwrap_or_default()
     }
 }
 

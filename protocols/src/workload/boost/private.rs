@@ -1,7 +1,7 @@
 //! Implements private trees as a workload: their settings, their rounds, and the state that follows
 //! from opened words. `docs/spec/private.md` is the specification.
 //!
-//! A tree takes one round for each level, in which a party uploads the score of each candidate of
+//! A complete tree, of edition 7, takes one round for each level, in which a party uploads the score of each candidate of
 //! each node, and a last round for the sums of its leaves. Every node splits. [Rules](super::private_rules)
 //! share the settings and the rounds of counts.
 
@@ -11,7 +11,7 @@ use quorate_crypto::search::read_winner;
 use super::candidates::draw_sides;
 use super::conditions::MOST_CONDITIONS;
 use super::kind::TreeKind;
-use super::rules::PRIVATE_EDITION;
+use super::private_validation::VALIDATION_CELLS;
 use super::splits::round_leaf;
 use super::{
     Boost, BoostNode, BoostSpec, BoostSplit, BoostStep, ModelError, Workload, private_bins,
@@ -19,7 +19,7 @@ use super::{
 
 /// The odds below which a positive row has its full weight, and above which a negative row has.
 pub const FULL_ODDS: f64 = 0.29;
-/// Most levels of splits. The number of a node then fits a byte.
+/// Most levels of a complete tree. The number of a node then fits a byte.
 const MOST_DEPTH: u32 = 7;
 const DEFAULT_TREES: u32 = 30;
 /// The bar of the first root, and its factor for every chosen side above a node.
@@ -36,6 +36,8 @@ pub enum PrivateStep {
     Splits(u32),
     /// The weights of the negative and the positive rows in each leaf.
     Leaves,
+    /// The validation rows of both classes by their scores.
+    Validation,
 }
 
 impl Workload {
@@ -56,39 +58,17 @@ impl BoostSpec {
         matches!(self.tree_kind(), TreeKind::Private)
     }
 
-    /// Returns private trees with the defaults that `docs/performance.md` measures.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_private_defaults(self) -> Self {
-        let (trees, depth, learning_rate, l2, gamma) = (DEFAULT_TREES, 5, 0.24, 1.0, 0.0);
-        let (edition, column_share, bins, pair_bits) = (PRIVATE_EDITION, 1.0, 64, 0);
-        Self {
-            trees,
-            depth,
-            learning_rate,
-            l2,
-            gamma,
-            column_share,
-            bins,
-            edition,
-            pair_bits,
-            ..self
-        }
-    }
-
     /// Lists a remedy for each setting that private trees cannot have.
     pub(super) fn list_private_remedies(&self) -> impl Iterator<Item = &'static str> {
         let weight = self.schema.find_weight();
+        let needs_paired_rules = self.schema.classes.len() != 2
+            || weight.is_some_and(|(_, bounds)| bounds.max_positive.is_none())
+            || self.is_monotone();
         let obstacles = [
-            (self.real.is_some() || self.schema.classes.len() != 2, "use a target of two classes"),
-            (
-                weight.is_some_and(|(_, bounds)| bounds.max_positive.is_none()),
-                "use all rows instead of a weight column, or one weight for each class",
-            ),
-            (self.is_monotone(), "remove the monotone constraints"),
+            (needs_paired_rules && !self.has_paired_rules(), "remove edition"),
             // One row could move the date, and so decide whether other rows count.
             (self.validates_by_date(), "remove validation_date"),
-            (self.patience > 0, "remove early stopping, which needs an opened validation"),
+            (self.patience > 0, "remove early stopping"),
             (!self.class_weights.is_empty(), "remove class_weights"),
             (self.row_share < 1.0, "remove subsample"),
             (!self.sketch, "remove sketch = false"),
@@ -115,7 +95,8 @@ impl BoostSpec {
         match self.step(round).0 {
             BoostStep::Sketch | BoostStep::Cells => PrivateStep::Counts,
             BoostStep::Level(level) if level < self.depth => PrivateStep::Splits(level),
-            BoostStep::Level(_) | BoostStep::Last => PrivateStep::Leaves,
+            BoostStep::Level(_) => PrivateStep::Leaves,
+            BoostStep::Last => PrivateStep::Validation,
         }
     }
 
@@ -123,10 +104,9 @@ impl BoostSpec {
     pub(super) fn count_private_words(&self, round: u32) -> (u64, u64) {
         match self.find_private_step(round) {
             PrivateStep::Counts => (0, private_bins::count_words(self, round)),
-            _ if self.has_rules() => {
-                let leaves = self.find_opening(round).map_or(0, |_| u64::from(self.depth) + 1);
-                (self.list_searching(round).count() as u64, 2 * leaves)
-            }
+            PrivateStep::Validation if self.opens_validation() => (0, 2 * VALIDATION_CELLS as u64),
+            PrivateStep::Validation => (0, 0),
+            _ if self.has_rules() => self.count_rule_words(round),
             PrivateStep::Splits(level) => (1 << level, 0),
             PrivateStep::Leaves => (0, 2 << self.depth),
         }
@@ -172,6 +152,7 @@ impl Boost {
             Self { round: self.round.saturating_add(1), open: Vec::new(), ..self.clone() };
         match spec.find_private_step(self.round) {
             PrivateStep::Counts => private_bins::refine(spec, &mut next, words, *deviation as f64),
+            PrivateStep::Validation => {}
             _ if spec.has_rules() => {
                 let (winners, sums) = words.split_at(usize::try_from(nodes).unwrap_or(0));
                 next.grow_rules(spec, self, winners, sums, *deviation as f64)?;

@@ -26,11 +26,16 @@ pub struct PrivateNoise {
 }
 
 impl PrivateNoise {
-    /// Returns the noise of a `round` of the whole training.
+    /// Returns the noise of a `round` of the whole training, in a job that begins with round `first`.
     ///
     /// # Errors
     /// [`Code::BadManifest`] if there is no noise, or too much to draw.
-    pub fn of(trees: &BoostSpec, noise: Option<&NoiseSpec>, round: u32) -> Result<Self, Rejection> {
+    pub fn of(
+        trees: &BoostSpec,
+        noise: Option<&NoiseSpec>,
+        first: u32,
+        round: u32,
+    ) -> Result<Self, Rejection> {
         let multiplier = noise.map_or(0.0, |noise| MARGIN * noise.multiplier);
         let split_share = if trees.has_rules() { 1.0 } else { SPLIT_SHARE };
         // A choice costs (range / scale)^2 / 8 (Cesar and Rogers, ALT 2021, lemma 3.2).
@@ -41,6 +46,10 @@ impl PrivateNoise {
         })?;
         let (squares, rounds) = match trees.find_private_step(round) {
             PrivateStep::Counts => (trees.square_counts(round).max(1), 1.0),
+            // The rounds of a starting model were charged to other rows, or to none.
+            PrivateStep::Validation => {
+                (1 << (2 * ROW_BITS), round.saturating_sub(first).max(1).into())
+            }
             _ => (1 << (2 * ROW_BITS), 1.0 + f64::from(trees.depth) * (1.0 - split_share)),
         };
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "below 2^50")]

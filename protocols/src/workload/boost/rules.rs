@@ -16,16 +16,19 @@ pub const BOOST_EDITION: u8 = 4;
 pub const SEALED_EDITION: u8 = 5;
 /// The rules of sealed trees whose values carry noise, but whose splits are exact.
 pub const BLURRED_EDITION: u8 = 6;
-/// The rules of private trees: sealed trees with differential privacy.
+/// The rules of complete private trees: sealed trees with differential privacy.
 pub const PRIVATE_EDITION: u8 = 7;
 /// The rules of sealed trees in which every sum gets noise before anything depends on it.
 pub const NOISY_SUMS_EDITION: u8 = 8;
 /// The rules of private trees that are chains of conditions, and grow side by side.
 pub const RULES_EDITION: u8 = 9;
+/// The rules of such trees for every target, of which two begin in a round.
+pub const PAIRED_RULES_EDITION: u8 = 10;
 /// The editions that no new job may have. Their stored jobs and models still open.
-pub const RETIRED_EDITIONS: [u8; 3] = [FIRST_EDITION, SEALED_EDITION, BLURRED_EDITION];
+pub const RETIRED_EDITIONS: [u8; 4] =
+    [FIRST_EDITION, SEALED_EDITION, BLURRED_EDITION, PRIVATE_EDITION];
 /// The highest edition that this version knows.
-pub const LAST_EDITION: u8 = RULES_EDITION;
+pub const LAST_EDITION: u8 = PAIRED_RULES_EDITION;
 
 /// The rules that an edition stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +79,8 @@ pub enum Growth {
     Bundled,
     /// One chain of conditions in every round, whatever the learning rate is.
     Rules,
+    /// Two such chains in every round.
+    PairedRules,
 }
 
 impl TreeRules {
@@ -84,7 +89,7 @@ impl TreeRules {
     #[must_use]
     pub const fn of(trees: &BoostSpec) -> Self {
         use Binning::{Coarse, Fine, Noisy};
-        use Growth::{Bundled, Rules, Sequential, Staggered};
+        use Growth::{Bundled, PairedRules, Rules, Sequential, Staggered};
         use Splitting::{Bounded, Plain};
         use TreeKind::{Exact, Private, Sealed, SealedExactSplits, SealedExactValues};
         let (binning, splitting, growth, names_trees, kind) = match trees.edition {
@@ -96,6 +101,7 @@ impl TreeRules {
             PRIVATE_EDITION => (Noisy, Bounded, Sequential, true, Private),
             NOISY_SUMS_EDITION => (Noisy, Bounded, Bundled, true, Sealed),
             RULES_EDITION => (Noisy, Bounded, Rules, true, Private),
+            PAIRED_RULES_EDITION => (Noisy, Bounded, PairedRules, true, Private),
             _ => (Coarse, Plain, Sequential, false, Exact),
         };
         Self { binning, splitting, growth, names_trees, kind }

@@ -78,12 +78,19 @@ impl BoostSpec {
     /// The first round of a tree of each output.
     #[must_use]
     pub const fn first_round(&self, tree: u32) -> u32 {
+        if self.has_rules() {
+            return self.find_rule_round(tree.saturating_mul(self.count_outputs()));
+        }
         (tree / self.bundle_size()).saturating_mul(self.stride()).saturating_add(self.sketches())
     }
 
     /// Rounds until all trees are grown.
     #[must_use]
     pub const fn growing_rounds(&self) -> u32 {
+        if self.has_rules() {
+            let last = self.find_rule_round(self.count_rules().saturating_sub(1));
+            return last.saturating_add(self.tree_rounds());
+        }
         let after_last = self.first_round(self.trees.saturating_add(self.bundle_size() - 1));
         after_last.saturating_add(self.bundles_at_a_time() - 1)
     }
@@ -99,6 +106,10 @@ impl BoostSpec {
     /// Returns the trees of each output that grow in a round. All earlier trees are complete.
     #[must_use]
     pub const fn growing(&self, round: u32) -> Range<u32> {
+        if self.has_rules() {
+            let rules = self.list_growing_rules(round);
+            return rules.start / self.count_outputs()..rules.end.div_ceil(self.count_outputs());
+        }
         let Some(time) = round.checked_sub(self.sketches()) else { return 0..0 };
         let begun = (time / self.stride()).saturating_add(1).saturating_mul(self.bundle_size());
         let complete = begun.saturating_sub(self.trees_at_a_time());
@@ -123,9 +134,12 @@ impl BoostSpec {
         (BoostStep::Level(round - self.first_round(oldest)), oldest)
     }
 
-    /// Returns whether a job counts its validation rows. Those of private trees serve only their owner.
-    pub(super) const fn opens_validation(&self) -> bool {
-        self.held_out_permille > 0 && !self.is_private()
+    /// Returns whether a job counts its validation rows. Private trees do that only for two classes, from edition 10 on.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn opens_validation(&self) -> bool {
+        let has_table = self.has_paired_rules() && self.schema.classes.len() == 2;
+        self.held_out_permille > 0 && (has_table || !self.is_private())
     }
 
     /// Returns whether a round counts the validation rows: before the first tree, and whenever another tree is complete.

@@ -30,7 +30,7 @@ pub struct Boost {
     pub round: u32,
     /// Of each number, where its bins but the first one begin: [places](Buckets::place), in the first
     /// [edition](BoostSpec::edition) buckets. Between the two sketches the cells that the second one counts; empty before
-    /// the first. From edition 6 on, sealed trees add one list: the bin of each number's median, and in edition 6 a fact about the target.
+    /// the first. From edition 6 on, sealed trees add one list: the bin of each number's median, and facts about the target.
     pub cuts: Vec<Vec<u32>>,
     /// The score that every row begins with, where a sketch tells of the target.
     pub base: i64,
@@ -153,7 +153,9 @@ impl Boost {
                 true => super::private_bins::make_grid(),
                 false => super::noisy_bins::even_grid(),
             };
-            first.cuts = vec![grid; spec.features().filter(Option::is_none).count()];
+            let has_target = spec.is_private() && spec.real.is_some();
+            let numbers = spec.features().filter(Option::is_none).count();
+            first.cuts = vec![grid; numbers + usize::from(has_target)];
         }
         first
     }

@@ -67,7 +67,7 @@ fn draw_job(rng: &mut ChaCha20Rng, number: usize) -> Result<Manifest, Rejection>
         9 => with_schema("train", STEPS),
         12 | 13 => with_schema("train", &STEPS.replace("record", "party")),
         10 => format!("[tune.boost.schema]\n{SCHEMA}"),
-        11 => with_schema("boost", "trees = 2\ndepth = 2\nsplits = 'random'"),
+        11 => with_schema("boost", "trees = 2\ndepth = 2\nheld_out_permille = 200"),
         _ => with_schema("boost", "trees = 2\ndepth = 2"),
     };
     let fresh = format!("set-{number}");

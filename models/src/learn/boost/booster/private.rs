@@ -14,9 +14,10 @@ use quorate_kernels::column::BinnedColumn;
 use quorate_protocols::internal::{Condition, SCORE_LENGTH};
 use quorate_protocols::model::Boost;
 use quorate_protocols::sealed::{
-    CLASS_WEIGHT, FULL_ODDS, PRIVATE_CELLS, PrivateStep, Side, draw_sides, shorten,
+    CLASS_WEIGHT, FULL_ODDS, PRIVATE_CELLS, PrivateStep, Side, VALIDATION_CELLS, draw_sides,
+    shorten,
 };
-use quorate_protocols::workload::{BoostSpec, HistogramLayout};
+use quorate_protocols::workload::{BoostSpec, Buckets, HistogramLayout};
 
 use super::super::super::LearnError;
 use super::super::block::BinnedBlock;
@@ -27,7 +28,8 @@ use super::{Booster, count_blocks, to_len};
 use crate::cores::on_all_cores;
 use crate::rows::blocks::BlockSource;
 use crate::rows::customers::{Customers, RowScore};
-use crate::rows::data::weigh_once;
+use crate::rows::data::{real_value, weigh_once};
+use crate::rows::roles::ONE_ROW;
 
 /// Bits that a party drops from its sums. Rare cases leave a negative row less than one unit.
 pub(super) const FINE_BITS: u32 = 12;
@@ -39,10 +41,31 @@ pub(super) const CUSTOMER_LENGTH: u32 = SCORE_LENGTH << FINE_BITS;
 
 /// Returns the body of a round, given the words of [`Booster::private`].
 pub(super) fn finish(spec: &BoostSpec, boost: &Boost, mut words: Vec<i64>) -> Vec<i64> {
-    if spec.find_private_step(boost.round) != PrivateStep::Counts {
-        words.iter_mut().for_each(|sum| *sum = shorten(*sum, FINE_BITS));
-    }
+    let fine_words = match spec.find_private_step(boost.round) {
+        PrivateStep::Counts => count_class_words(spec, boost),
+        _ => words.len(),
+    };
+    words.iter_mut().rev().take(fine_words).for_each(|sum| *sum = shorten(*sum, FINE_BITS));
     words
+}
+
+/// Returns the words that end a round of counts.
+const fn count_class_words(spec: &BoostSpec, boost: &Boost) -> usize {
+    if boost.round == 0 { spec.schema.classes.len() } else { 0 }
+}
+
+/// Returns what each row counts, from 0 to 1: from edition 10 on, its weight over the bound of its class.
+pub(super) fn list_row_weights(
+    spec: &BoostSpec,
+    labels: &[u32],
+    weights: impl Iterator<Item = (u32, i64)>,
+) -> Vec<f64> {
+    if !spec.has_paired_rules() || spec.schema.find_weight().is_none() {
+        return weigh_once(labels).map(|(_, once)| once as f64).collect();
+    }
+    let bounds = [0, 1].map(|label| spec.schema.most_weight_of(label) * ONE_ROW as f64);
+    let divide = |(label, weight): (u32, i64)| weight as f64 / bounds[usize::from(label == 1)];
+    weights.map(divide).map(|share| share.clamp(0.0, 1.0)).collect()
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "from 0 to 2^24")]
@@ -138,7 +161,9 @@ impl Booster {
             return self.count_private_cells((spec, rows), boost, to_len(open)?);
         }
         let layout = self.bin_rows(&spec.with_precision_for(&boost.cuts), boost, rows)?;
-        if spec.has_rules() {
+        if step == PrivateStep::Validation {
+            return self.count_validation_cells(spec, boost, rows.find_customers());
+        } else if spec.has_rules() {
             return self.sum_rules(spec, boost, &layout, rows.find_customers());
         }
         let (shift, customers) = (spec.find_sampling_shift(), rows.find_customers());
@@ -157,7 +182,7 @@ impl Booster {
         Ok(nodes.flat_map(score).collect())
     }
 
-    /// Counts the rows in the cells of each numeric column, and then by class up to `len` words.
+    /// Counts the rows in the cells of each numeric column and of a numeric target, and then by class.
     fn count_private_cells(
         &mut self,
         (spec, rows): (&BoostSpec, BlockSource<'_>),
@@ -169,11 +194,26 @@ impl Booster {
         let uncounted = rows.find_customers().map(choose).transpose()?;
         self.sum_placed((spec, rows), len, |block, held_out, words| {
             let held_out = uncounted.as_ref().map_or(held_out, |all| &all[block.number()]);
-            let (cells, classes) = words.split_at_mut(len - len % width);
-            let labels = block.roles.weighted_labels().zip(held_out);
-            for ((label, once), is_held_out) in labels.filter(|_| boost.round == 0) {
-                let weight = once * i64::from(!is_held_out) * i64::from(CLASS_WEIGHT);
-                classes[usize::from(label == 1)] += weight;
+            let (cells, classes) = words.split_at_mut(len - count_class_words(spec, boost));
+            let labels = &block.roles.labels;
+            let weights =
+                list_row_weights(spec, labels, block.roles.weigh_labels(&block.role_schema));
+            for (((label, _), weight), is_held_out) in weigh_once(labels).zip(weights).zip(held_out)
+            {
+                let Some(word) = classes.get_mut(label as usize) else { continue };
+                let units = (to_units(weight) * i64::from(CLASS_WEIGHT)) >> ROW_BITS;
+                *word += units * i64::from(!is_held_out);
+            }
+            if spec.real.is_some() {
+                let number = cells.len() / width - 1;
+                let values = Vec::from_iter(weigh_once(labels).map(|(label, _)| real_value(label)));
+                let found = find_bins(&boost.cuts[number], &Buckets::place_all(&values), missing);
+                for (cell, ((_, once), is_held_out)) in
+                    found.into_iter().zip(weigh_once(labels).zip(held_out))
+                {
+                    cells[number * width + PRIVATE_CELLS.min(cell as usize)] +=
+                        once * i64::from(!is_held_out);
+                }
             }
             block.visit_numbers(held_out, |number, places, labels| {
                 let found = find_bins(&boost.cuts[number], places, missing);
@@ -182,6 +222,31 @@ impl Booster {
                 }
             })
         })
+    }
+
+    /// Counts the validation rows of each class by their scores, with one row of each customer.
+    fn count_validation_cells(
+        &mut self,
+        spec: &BoostSpec,
+        boost: &Boost,
+        customers: Option<&Customers>,
+    ) -> Result<Vec<i64>, LearnError> {
+        self.validate((spec, boost), &boost.trees)?;
+        let labels = self.validation.iter().flat_map(|block| weigh_once(&block.labels));
+        let mut counts = Vec::from_iter(labels.map(|(_, once)| once == 1));
+        customers.inspect(|customers| customers.keep_one_row(&mut counts));
+        let mut counts = counts.into_iter();
+        let mut words = vec![0; 2 * VALIDATION_CELLS];
+        for block in &self.validation {
+            let weights = list_row_weights(spec, &block.labels, block.weigh_labels());
+            let rows = block.labels.iter().zip(&block.scores).zip(weights).zip(&mut counts);
+            for (((label, score), weight), counts) in rows {
+                let first = VALIDATION_CELLS * usize::from(*label == 1);
+                words[first + boost.find_validation_cell(*score)] +=
+                    to_units(weight) * i64::from(counts);
+            }
+        }
+        Ok(words)
     }
 
     /// Brings the scores up to date, and returns what the rows add to so many `places`: a histogram

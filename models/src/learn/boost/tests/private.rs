@@ -7,6 +7,7 @@ use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::hash_parts;
 use quorate_crypto::search::private::{FOLD_EDGES, ROW_BITS};
 use quorate_crypto::sum::Label;
+use quorate_protocols::internal::{PRIVATE_EDITION, RULES_EDITION};
 use quorate_protocols::job::{Manifest, Privacy};
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::sealed::{
@@ -16,8 +17,10 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{ColumnRole, WeightBounds};
 
 use super::blurred::{make_rows, make_trees, score_values};
+use super::targets::make_other_targets;
 use super::*;
 use crate::learn::plaintext_reference::replay_opened;
+use crate::rows::data::real_label;
 
 const ROW: i64 = 1 << ROW_BITS;
 const DELTA: f64 = 1e-6;
@@ -37,7 +40,8 @@ impl PrivateJob {
         let noise = NoiseSpec {
             unit: Unit::Record,
             mechanism: Mechanism::Gaussian,
-            multiplier: share * sigma_for_zcdp(epsilon, spec.rounds().into(), DELTA),
+            multiplier: share
+                * sigma_for_zcdp(epsilon, Workload::from(spec.clone()).charges().into(), DELTA),
             clip: 1.0,
             epsilon,
             delta: DELTA,
@@ -49,7 +53,12 @@ impl PrivateJob {
     }
 
     /// Returns the result of a round in one of several independent runs.
-    fn open(&self, (run, round): (u32, u32), state: &ModelState, body: Vec<i64>) -> OpenedSum {
+    pub(super) fn open(
+        &self,
+        (run, round): (u32, u32),
+        state: &ModelState,
+        body: Vec<i64>,
+    ) -> OpenedSum {
         let label = Label(hash_parts("label", &[&run.to_le_bytes(), &round.to_le_bytes()]).0);
         open_in_clear(
             &self.manifest,
@@ -76,10 +85,24 @@ impl PrivateJob {
     }
 }
 
-/// Returns the default trees of edition 7 and the default rules, over so many columns.
-pub(super) fn make_both_editions(columns: usize) -> [BoostSpec; 2] {
+/// Returns the trees of edition 7, with the defaults that stored jobs have.
+fn make_complete(plain: BoostSpec) -> BoostSpec {
+    let rules = plain.with_rule_defaults();
+    BoostSpec {
+        edition: PRIVATE_EDITION,
+        trees: 30,
+        depth: 5,
+        learning_rate: 0.24,
+        bins: 64,
+        ..rules
+    }
+}
+
+/// Returns the default trees of the editions 7, 9 and 10, over so many columns.
+pub(super) fn make_all_editions(columns: usize) -> [BoostSpec; 3] {
     let plain = make_trees(columns, None);
-    [plain.clone().with_private_defaults(), plain.with_rule_defaults()]
+    let single = BoostSpec { edition: RULES_EDITION, ..plain.clone() };
+    [make_complete(plain.clone()), single.with_rule_defaults(), plain.with_rule_defaults()]
 }
 
 /// Returns the words of an upload that belong to its searches, and the open words.
@@ -101,7 +124,7 @@ fn one_row_moves_the_words_of_one_node_one_way_and_by_at_most_one_row() {
     data.numeric.iter_mut().step_by(7).for_each(|value| *value = f64::NAN);
     // Such a rate drives the scores to both extremes.
     for (learning_rate, held_out_permille) in [(0.24, 0), (10.0, 300)] {
-        let spec = plain.clone().with_private_defaults();
+        let spec = make_complete(plain.clone());
         let spec = BoostSpec { trees: 3, depth: 3, learning_rate, held_out_permille, ..spec };
         let (job, mut moved) = (PrivateJob::new(spec.clone(), 4.0, 0.02), 0);
         job.train(&data, |state| {
@@ -161,7 +184,7 @@ fn default_trees_find_a_rare_corner_and_a_missing_value() {
         &[0.7, 0.1, 0.5, 0.5],
         &[0.5, 0.5, 0.5, f64::NAN],
     ];
-    for spec in make_both_editions(4) {
+    for spec in make_all_editions(4) {
         let job = PrivateJob::new(spec, 4.0, 1.0);
         let state = job.train(&data, |_| {});
         assert!(state.is_well_formed(&job.manifest.workload));
@@ -173,9 +196,9 @@ fn default_trees_find_a_rare_corner_and_a_missing_value() {
 
 #[test]
 fn a_weight_for_each_class_only_shifts_the_scores() {
-    for spec in make_both_editions(1) {
+    for spec in make_all_editions(1) {
         // The initial score seeds the candidates, so both trainings must come to rest.
-        let trees = if spec.has_rules() { 30 } else { 6 };
+        let trees = if spec.has_rules() { 30 * spec.count_tracks() } else { 6 };
         check_shift(BoostSpec { trees, ..spec });
     }
 }
@@ -202,7 +225,7 @@ fn check_shift(plain: BoostSpec) {
 
 #[test]
 fn any_result_gives_well_formed_trees() {
-    for spec in make_both_editions(2) {
+    for spec in make_all_editions(2).into_iter().chain(make_other_targets(2)) {
         // Rules then also copy conditions.
         let trees = if spec.has_rules() { 6 } else { 2 };
         check_any_result(&BoostSpec { trees, depth: 2, ..spec });
@@ -256,10 +279,11 @@ enum Attack {
 
 /// Returns the evidence for a planted row: of the splits, of the open words, and of both.
 fn attack(job: &PrivateJob, how: Attack, (run, is_planted): (u32, bool)) -> [f64; 3] {
-    let planted = Dataset { numeric: vec![0.9], labels: vec![1], ..make_rows(1, 1, |_| 1) };
-    let mut others = make_rows(20, 1, |row| u32::from(row[0] < 0.1));
+    let [low, high] = job.spec.real.map_or([0, 1], |_| [0.1, 0.9].map(real_label));
+    let planted = Dataset { numeric: vec![0.9], ..make_rows(1, 1, |_| high) };
+    let mut others = make_rows(20, 1, |row| if row[0] < 0.1 { high } else { low });
     if let Attack::Flood = how {
-        others.append(make_rows(200, 1, |_| 0));
+        others.append(make_rows(200, 1, |_| low));
         others.numeric.iter_mut().skip(20).for_each(|u| *u = 1.8 * *u - 1.0);
     }
     let (workload, mut evidence) = (&job.manifest.workload, [0.0; 2]);
@@ -311,8 +335,8 @@ fn audit(job: &PrivateJob, how: Attack, attacks: usize, runs: usize) -> f64 {
 }
 
 /// Audits the stated noise, and a share of it that so many runs must expose.
-fn check_audit(runs: usize, weak_share: f64) {
-    for spec in make_both_editions(1) {
+fn check_audit(runs: usize, weak_share: f64, is_audited: fn(&BoostSpec) -> bool) {
+    for spec in make_all_editions(1).into_iter().chain(make_other_targets(1)).filter(is_audited) {
         // The second round of rules has two searches, and the third has a search and leaves.
         let depth = if spec.has_rules() { 2 } else { 1 };
         check_edition(&BoostSpec { trees: 2, depth, ..spec }, runs, weak_share);
@@ -333,7 +357,7 @@ fn check_edition(spec: &BoostSpec, runs: usize, weak_share: f64) {
 
 #[test]
 fn a_short_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_hundredth() {
-    check_audit(200, 0.01);
+    check_audit(200, 0.01, |_| true);
 }
 
 mod long {
@@ -342,6 +366,6 @@ mod long {
     #[test]
     #[ignore = "takes minutes; `make soak` runs it"]
     fn an_audit_proves_no_epsilon_above_the_stated_one_unless_the_noise_is_a_tenth() {
-        check_audit(1800, 0.1);
+        check_audit(1800, 0.1, |spec| spec.schema.classes.len() == 2 && !spec.is_monotone());
     }
 }

@@ -1,6 +1,6 @@
 //! Private rules in the clear: what one row can add, and how a training continues.
 
-use quorate_protocols::internal::{Condition, RuleRound, count_met};
+use quorate_protocols::internal::{Condition, RULES_EDITION, RuleRound, count_met};
 use quorate_protocols::sealed::PrivateStep;
 use quorate_protocols::workload::NextSpec;
 
@@ -31,7 +31,7 @@ fn check_rows(job: &PrivateJob, spec: &BoostSpec, state: &ModelState, data: &Dat
         let others = Vec::from_iter((0..data.rows).filter(|other| *other != row));
         let added = subtract(&all, &job.upload(state, &data.select(&others)));
         highest = highest.max(find_cost(spec, boost, &added));
-        if spec.find_private_step(boost.round) == PrivateStep::Counts {
+        if let PrivateStep::Counts | PrivateStep::Validation = spec.find_private_step(boost.round) {
             continue;
         }
         let binned = BinnedRows::new(spec, boost, &data.select(&[row])).unwrap();
@@ -43,16 +43,25 @@ fn check_rows(job: &PrivateJob, spec: &BoostSpec, state: &ModelState, data: &Dat
         let is_positive = data.labels[row] == 1;
         let round = RuleRound::new(spec, boost);
         let (scores, sums) = split_upload(spec, boost.round, &added);
-        for (search, words) in round.searches.iter().zip(scores.chunks(spec.count_candidates())) {
+        for (search, words) in round
+            .tracks
+            .iter()
+            .flat_map(|track| &track.searches)
+            .zip(scores.chunks(spec.count_candidates()))
+        {
             for (place, word) in words.iter().enumerate().filter(|(_, word)| **word != 0) {
                 let search = search.as_ref().unwrap();
                 assert_eq!(count_conditions(search.tree), search.length);
                 assert!(meets(&search.candidates[place], values, &binned.bins));
-                assert_eq!(*word > 0, is_positive);
+                assert_eq!(*word > 0, is_positive == (search.line.above > 0.0));
             }
         }
-        for (place, word) in sums.iter().enumerate().filter(|(_, word)| **word != 0) {
-            let leaf = count_conditions(round.opening.unwrap());
+        let places = round
+            .tracks
+            .iter()
+            .flat_map(|track| (0..track.leaf_words).map(move |place| (track, place)));
+        for ((track, place), word) in places.zip(sums).filter(|(_, word)| **word != 0) {
+            let leaf = count_conditions(track.opening.unwrap());
             assert_eq!(place, 2 * leaf + usize::from(is_positive));
             assert!(*word > 0);
         }
@@ -71,10 +80,11 @@ fn read_credit_with_gaps() -> (BoostSpec, Dataset) {
 fn one_row_moves_only_the_words_of_its_rules_and_costs_at_most_one_round() {
     let (plain, data) = read_credit_with_gaps();
     let shapes = [
-        BoostSpec { trees: 7, depth: 3, ..plain.clone() },
+        BoostSpec { trees: 9, depth: 3, ..plain.clone() },
+        BoostSpec { trees: 7, depth: 3, edition: RULES_EDITION, ..plain.clone() },
         // Such a rate drives the scores to both extremes.
         BoostSpec {
-            trees: 9,
+            trees: 15,
             depth: 6,
             learning_rate: 10.0,
             held_out_permille: 300,
@@ -103,7 +113,7 @@ fn continue_from(spec: &BoostSpec, state: &ModelState) -> NextSpec {
 #[test]
 fn a_continuation_keeps_the_rules_and_the_bound_even_if_its_model_is_invented() {
     let (plain, data) = read_credit_with_gaps();
-    let spec = BoostSpec { trees: 6, ..plain };
+    let spec = BoostSpec { trees: 5, ..plain };
     let state = PrivateJob::new(spec.clone(), 4.0, 0.02).train(&data, |_| {});
     let mut invented = trees(&state).unwrap().clone();
     // The splits of its rules then lie beyond the bins of their columns.
@@ -118,7 +128,7 @@ fn a_continuation_keeps_the_rules_and_the_bound_even_if_its_model_is_invented() 
         let mut state = next.state.clone();
         let workload = Workload::Next(Box::new(next));
         workload.check().unwrap();
-        assert_eq!(workload.rounds(), 12);
+        assert_eq!(workload.rounds(), 13);
         let job = PrivateJob::new(longer.clone(), 4.0, 0.02);
         for round in 0..workload.rounds() {
             check_rows(&job, &longer, &state, &data);
@@ -126,8 +136,8 @@ fn a_continuation_keeps_the_rules_and_the_bound_even_if_its_model_is_invented() 
             state = state.advance(&workload, round, &sum).unwrap();
         }
         let rules = trees(&state).unwrap().chosen(&longer);
-        assert_eq!(rules.len(), 14);
-        assert_eq!(rules[..6], trees(&start).unwrap().trees);
+        assert_eq!(rules.len(), 21);
+        assert_eq!(rules[..5], trees(&start).unwrap().trees);
     }
 }
 
@@ -144,12 +154,17 @@ fn a_starting_model_with_a_false_mark_is_rejected() {
 
 /// Roles of different releases must draw the same candidates and compute the same values.
 #[test]
-fn the_rules_of_edition_9_never_change() {
+fn the_rules_of_an_edition_never_change() {
     let (plain, data) = read_credit_with_gaps();
-    let state = PrivateJob::new(BoostSpec { trees: 12, ..plain }, 4.0, 0.1).train(&data, |_| {});
+    let single = BoostSpec { edition: RULES_EDITION, ..plain.clone() }.with_rule_defaults();
+    let train =
+        |spec| PrivateJob::new(BoostSpec { trees: 12, ..spec }, 4.0, 0.1).train(&data, |_| {});
     assert_eq!(
-        state.hash().to_string(),
-        "9aadde292376eaa3da819d37871cd8819d5fc921c3509848ebb5db9c83955fac"
+        [single, plain].map(|spec| train(spec).hash().to_string()),
+        [
+            "9aadde292376eaa3da819d37871cd8819d5fc921c3509848ebb5db9c83955fac",
+            "4540982ab0fa5348cd614738b38384ef748ed6de4066edca2ea48417e341bbc8"
+        ]
     );
 }
 

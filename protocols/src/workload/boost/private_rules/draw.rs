@@ -5,7 +5,7 @@
 
 use rand_chacha::ChaCha20Rng;
 
-use super::super::candidates::{Candidate, Side, draw_sides};
+use super::super::candidates::{Candidate, Side, SideDraw, draw_sides};
 use super::super::conditions::{Condition, list_conditions};
 use super::super::noisy_bins::MISSING_CUT;
 use super::super::trees::{below, seeded};
@@ -38,8 +38,11 @@ pub(super) struct ConditionDraw {
     /// `None` for a category.
     columns: Vec<Option<ColumnBins>>,
     are_levels: Vec<bool>,
-    /// The candidates that all searches start from.
-    fresh: Vec<Condition>,
+    /// The monotone constraint of each column.
+    directions: Vec<i8>,
+    sides: SideDraw,
+    /// The candidates that all searches of edition 9 start from.
+    shared: Option<Vec<Condition>>,
     complete: Vec<Vec<Condition>>,
 }
 
@@ -55,20 +58,27 @@ impl ConditionDraw {
         let are_levels = spec.list_are_levels();
         let columns = are_levels.iter().map(|is_level| if *is_level { None } else { read_bins() });
         let complete = boost.grown(spec).0.iter().map(|tree| list_conditions(tree, &are_levels));
+        let complete = complete.filter(|rule| !rule.is_empty() || !spec.has_paired_rules());
         let mut draw = Self {
             rng: seeded("quorate/boost-conditions/1", spec, &encode(&(boost.round, boost.base))),
             columns: columns.collect(),
-            fresh: Vec::new(),
+            directions: spec.list_directions(),
+            sides: SideDraw::new(spec, boost),
+            shared: None,
             complete: complete.collect(),
             are_levels,
         };
-        let sides = draw_sides(spec, boost).into_iter();
-        draw.fresh = sides.map(|side| draw.widen(side.split).unwrap_or(side.into())).collect();
+        draw.shared =
+            (!spec.has_paired_rules()).then(|| draw.add_intervals(draw_sides(spec, boost)));
         draw
     }
 
-    /// Returns the candidates of the search that extends tree number `tree`.
-    pub(super) fn draw_for(&mut self, boost: &Boost, tree: usize) -> Vec<Condition> {
+    fn add_intervals(&mut self, sides: Vec<Side>) -> Vec<Condition> {
+        sides.into_iter().map(|side| self.widen(side.split).unwrap_or(side.into())).collect()
+    }
+
+    /// Returns the candidates of the search that extends tree number `tree`, which seeks scores of this `sign`.
+    pub(super) fn draw_for(&mut self, boost: &Boost, tree: usize, sign: f64) -> Vec<Condition> {
         let growing = boost.trees.get(tree).map(|tree| list_conditions(tree, &self.are_levels));
         let growing = growing.unwrap_or_default();
         let weigh_relation = |rule: &Vec<Condition>| {
@@ -82,7 +92,10 @@ impl ConditionDraw {
         let related = Vec::from_iter(related);
         let all = Vec::from_iter(0..self.complete.len());
 
-        let mut candidates = self.fresh.clone();
+        let mut candidates = self.shared.clone().unwrap_or_else(|| {
+            let sides = self.sides.draw(&mut self.rng);
+            self.add_intervals(sides)
+        });
         let mut places = Vec::from_iter(0..candidates.len());
         for (rules, percent) in [(all, COPIES), (related, RELATED_COPIES)] {
             for _ in 0..candidates.len() * percent / 100 {
@@ -91,7 +104,18 @@ impl ConditionDraw {
                 candidates.get_mut(place).into_iter().for_each(|candidate| *candidate = copy);
             }
         }
+        for candidate in &mut candidates {
+            let split = candidate.side.split;
+            let order = sign * f64::from(self.find_direction(split.column));
+            if order != 0.0 {
+                *candidate = Side { split, is_right: order > 0.0 }.into();
+            }
+        }
         candidates
+    }
+
+    fn find_direction(&self, column: u32) -> i8 {
+        self.directions.get(column as usize).copied().unwrap_or(0)
     }
 
     fn draw_below(&mut self, end: usize) -> usize {
@@ -105,7 +129,7 @@ impl ConditionDraw {
     /// Returns an interval around a share of the numeric splits.
     fn widen(&mut self, split: Candidate) -> Option<Condition> {
         let bins = self.find_bins(split.column)?.bins;
-        if below(&mut self.rng, 100) >= INTERVALS {
+        if self.find_direction(split.column) != 0 || below(&mut self.rng, 100) >= INTERVALS {
             return None;
         }
         let exponent = below(&mut self.rng, 1 << 16) as f64 / f64::from(1 << 16);

@@ -1,40 +1,37 @@
-//! Implements private rules, edition 9 of boosted trees. `docs/spec/private.md` is the specification.
+//! Implements private rules, the editions 9 and 10 of boosted trees. `docs/spec/private.md` is the specification.
 //!
-//! A rule is a few conditions joined by "and". One rule begins in every round, gains a condition in
-//! each of `depth` rounds, and then opens its leaves. A row divides its weight among the rules that
-//! grow, and gives most to those whose conditions it meets.
+//! A rule is a few conditions joined by "and". It gains a condition in each of `depth` rounds, and
+//! then opens its leaves. The rules take turns on *tracks*, and one begins on each track in every
+//! round. A row divides its weight among the rules that grow, and gives most to those whose
+//! conditions it meets.
 
 mod draw;
+mod pooling;
+mod schedule;
+mod target;
 #[cfg(test)]
 mod tests;
 
 use quorate_crypto::search::read_winner;
 
 use self::draw::ConditionDraw;
-use super::conditions::{Condition, MOST_CONDITIONS, count_met};
-use super::rules::{Growth, RULES_EDITION, TreeRules};
+use self::pooling::pool_leaves;
+use self::target::RuleTerms;
+pub use self::target::{RuleTarget, ScoreLine};
+use super::conditions::{Condition, MOST_CONDITIONS, count_met, list_conditions};
+use super::monotone::Constraints;
+use super::rules::{Growth, PAIRED_RULES_EDITION, RULES_EDITION, TreeRules};
 use super::splits::round_leaf;
-use super::trees::SCORE_BITS;
 use super::{Boost, BoostSpec, ModelError};
 
 /// The longest vector of a row's or a customer's scores, in units. Each place adds its own rounding.
 pub const SCORE_LENGTH: u32 = 4000;
 
+/// The rules of all classes together.
 const DEFAULT_RULES: u32 = 90;
-/// The purity factor of the first rule's first condition.
-const FIRST_PURITY: f64 = 1.35;
-/// The factor on the purity for each further condition.
-const PURITY_GROWTH: f64 = 2.3;
-/// The odds at which both classes have their full weight, over the initial odds.
-const ODDS_FACTOR: f64 = 2.5;
-const LEAST_FULL_ODDS: f64 = 0.4;
-/// The deviations of the noise that are added to both sums of a leaf, beside `l2`.
-const SMOOTHING: f64 = 0.8;
-/// The factor on the learning rate if the first round has counted few cases.
-const FEW_CASES_PACE: f64 = 0.625;
 /// What a first search claims of a row. Each condition that the row meets doubles a claim.
 const SEARCH_CLAIM: u64 = 10;
-/// What the opening rule claims of a row that fails its first condition.
+/// What an opening rule claims of a row that fails its first condition.
 const LEAF_CLAIM: u64 = 6;
 
 impl BoostSpec {
@@ -42,20 +39,37 @@ impl BoostSpec {
     #[doc(hidden)]
     #[must_use]
     pub const fn has_rules(&self) -> bool {
-        matches!(TreeRules::of(self).growth, Growth::Rules)
+        matches!(TreeRules::of(self).growth, Growth::Rules | Growth::PairedRules)
     }
 
-    /// Returns private rules with the defaults that `docs/performance.md` measures.
+    /// Returns whether these are rules of which two begin in a round, and which accept every target.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_paired_rules(&self) -> bool {
+        matches!(TreeRules::of(self).growth, Growth::PairedRules)
+    }
+
+    /// Returns private rules with the defaults that `docs/performance.md` measures. Rules keep their edition.
     #[doc(hidden)]
     #[must_use]
     pub fn with_rule_defaults(self) -> Self {
+        let edition = if self.has_rules() { self.edition } else { PAIRED_RULES_EDITION };
+        let learning_rate = match (self.real, self.outputs()) {
+            (Some(_), _) => 0.5,
+            (None, 1) if edition != RULES_EDITION => 0.3,
+            (None, _) => 0.4,
+        };
         Self {
-            edition: RULES_EDITION,
-            trees: DEFAULT_RULES,
+            edition,
+            trees: (DEFAULT_RULES / self.count_outputs()).max(1),
             depth: 4,
-            learning_rate: 0.4,
+            learning_rate,
+            l2: 1.0,
+            gamma: 0.0,
+            column_share: 1.0,
             bins: 128,
-            ..self.with_private_defaults()
+            pair_bits: 0,
+            ..self
         }
     }
 
@@ -70,16 +84,6 @@ impl BoostSpec {
     pub(super) fn list_are_levels(&self) -> Vec<bool> {
         self.features().map(|levels| levels.is_some()).collect()
     }
-
-    /// Returns the rules that the schedule extends in a round, from the oldest.
-    pub(super) fn list_searching(&self, round: u32) -> impl Iterator<Item = u32> {
-        self.growing(round).filter(move |rule| round - self.first_round(*rule) < self.depth)
-    }
-
-    /// Returns the rule whose leaves the schedule opens in a round.
-    pub(super) fn find_opening(&self, round: u32) -> Option<u32> {
-        self.growing(round).find(|rule| round - self.first_round(*rule) == self.depth)
-    }
 }
 
 /// The search for a rule's next condition.
@@ -88,66 +92,88 @@ impl BoostSpec {
 pub struct RuleSearch {
     /// The rule's number among the trees.
     pub tree: usize,
-    /// The leaf whose rows meet all its conditions so far.
-    node: u32,
-    /// The number of these conditions.
+    /// The number of its conditions so far.
     pub length: usize,
-    /// What a negative row of weight 1 takes from a score, before the limit of 1.
-    pub bar: f64,
+    /// What a row adds to each candidate that it meets.
+    pub line: ScoreLine,
     pub candidates: Vec<Condition>,
 }
 
-/// The work of one round after the bins.
+/// The work of one track in a round.
 ///
-/// The words of a round follow from the schedule alone. In a continued training, it lists complete
-/// rules as growing at first. They are `None` here, claim nothing, and ignore their results.
+/// The words of a round follow from the schedule alone. It also lists rules that are complete, as in
+/// a continued training, or that stay empty. They are `None` here, claim nothing, and ignore their
+/// results.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct RuleRound {
-    /// In the order of their words.
+pub struct RuleTrack {
+    /// From the oldest rule.
     pub searches: Vec<Option<RuleSearch>>,
     /// The rule that opens its leaves.
     pub opening: Option<usize>,
-    /// The odds below which a positive row has its full weight, and above which a negative row has.
-    pub full_odds: f64,
+    /// The open words, two for each leaf.
+    pub leaf_words: usize,
 }
 
-/// The most that a row adds to each search and to its leaf.
+/// The work of one round after the bins. An upload has the searches of all tracks, and then their leaves.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RuleRound {
+    pub tracks: Vec<RuleTrack>,
+    /// The number of complete rules.
+    pub complete: usize,
+    /// How a row's residual follows from its score under these.
+    pub target: RuleTarget,
+    /// What a row adds to the two words of its leaf.
+    pub leaf_lines: [ScoreLine; 2],
+}
+
+/// The most that a row adds to each search and to its leaf, if it had only one track.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Portions {
     pub searches: [u32; MOST_CONDITIONS],
     pub leaf: u32,
+    /// The sum of the squares of the claims, by which the tracks share a row.
+    pub squares: u64,
 }
 
 impl RuleRound {
     /// Returns the round that follows `boost`.
     #[must_use]
     pub fn new(spec: &BoostSpec, boost: &Boost) -> Self {
-        let base = boost.base as f64 / (1u64 << SCORE_BITS) as f64;
-        let initial_odds = libm::exp(base - spec.find_sampling_shift());
-        let full_odds = (ODDS_FACTOR * initial_odds).clamp(LEAST_FULL_ODDS, 1.0);
-        let find_open = |rule: u32| boost.open.iter().find(|(tree, _)| *tree == rule);
+        let terms = RuleTerms::new(spec, boost);
+        let grows = |rule: &u32| boost.find_open(*rule).is_some() && !terms.is_empty(*rule);
         let mut draw = ConditionDraw::new(spec, boost);
-        let search = |rule: u32| {
-            let (_, node) = *find_open(rule)?;
-            let length = boost.round - spec.first_round(rule);
-            // Later rules correct smaller errors, so their sides need be less pure.
-            let fade = 1.0 - f64::from(rule) / f64::from(spec.trees.max(DEFAULT_RULES));
-            let purity = FIRST_PURITY * libm::pow(PURITY_GROWTH, length.into());
-            Some(RuleSearch {
-                tree: rule as usize,
-                node,
-                length: length as usize,
-                bar: full_odds * libm::pow(purity, fade),
-                candidates: draw.draw_for(boost, rule as usize),
-            })
+        let plan_track = |track: u32| {
+            let plan_search = |rule: u32| {
+                let length = boost.round - spec.find_rule_round(rule);
+                grows(&rule).then(|| RuleSearch {
+                    tree: rule as usize,
+                    length: length as usize,
+                    line: terms.find_search_line(rule, length),
+                    candidates: draw.draw_for(boost, rule as usize, terms.find_sign(rule)),
+                })
+            };
+            let searches = spec.list_searching(boost.round, track).map(plan_search).collect();
+            let opening = spec.find_opening(boost.round, track);
+            RuleTrack {
+                searches,
+                opening: opening.filter(grows).map(|rule| rule as usize),
+                leaf_words: opening.map_or(0, |_| 2 * (spec.depth as usize + 1)),
+            }
         };
-        let searches = spec.list_searching(boost.round).map(search).collect();
-        let opening = spec.find_opening(boost.round).and_then(find_open);
-        Self { searches, opening: opening.map(|(tree, _)| *tree as usize), full_odds }
+        let complete = boost.open.first().map_or(boost.trees.len(), |(tree, _)| *tree as usize);
+        Self {
+            tracks: (0..spec.count_tracks()).map(plan_track).collect(),
+            complete,
+            target: terms.describe_target(complete),
+            leaf_lines: terms.list_leaf_lines(),
+        }
     }
+}
 
+impl RuleTrack {
     /// Divides `length` among the places of a row. Bit i of `searched` says whether the row meets
     /// the rule of search i so far, and it meets the first `leaf` conditions of the opening rule.
     ///
@@ -166,48 +192,74 @@ impl RuleRound {
         let norm = (squares << 32).isqrt() + 1;
         let scale =
             |claim: u64| u32::try_from((claim << 16) * u64::from(length) / norm).unwrap_or(0);
-        Portions { searches: claims.map(scale), leaf: scale(leaf_claim) }
+        Portions { searches: claims.map(scale), leaf: scale(leaf_claim), squares }
     }
 }
 
 impl Boost {
+    /// Returns the place of a growing rule in [`Boost::open`].
+    fn find_open(&self, rule: u32) -> Option<usize> {
+        self.open.iter().position(|(tree, _)| *tree == rule)
+    }
+
     /// Extends the rules that were growing `before` by their `winners`, and completes the oldest
-    /// one from the `sums` of its leaves.
+    /// ones from the `sums` of their leaves.
     pub(super) fn grow_rules(
         &mut self,
         spec: &BoostSpec,
         before: &Self,
         winners: &[i64],
-        sums: &[i64],
+        mut sums: &[i64],
         deviation: f64,
     ) -> Result<(), ModelError> {
-        let RuleRound { searches, opening, full_odds } = RuleRound::new(spec, before);
-        for (search, word) in searches.iter().zip(winners) {
-            let Some(RuleSearch { tree, node, candidates, .. }) = search else { continue };
-            let count = candidates.len();
-            let winner = read_winner(count, word.cast_unsigned()).checked_rem(count);
-            let winner = winner.and_then(|winner| candidates.get(winner));
-            let rule = self.trees.get_mut(*tree).ok_or(ModelError::NotASum)?;
-            let leaf = winner.and_then(|winner| winner.append_to(rule, *node));
-            let number = u32::try_from(*tree).map_err(|_| ModelError::NotASum)?;
-            self.open.push((number, leaf.ok_or(ModelError::NotASum)?));
+        let tracks = RuleRound::new(spec, before).tracks;
+        self.open.clone_from(&before.open);
+        for (search, word) in tracks.iter().flat_map(|track| &track.searches).zip(winners) {
+            let Some(search) = search else { continue };
+            self.append_winner(search, *word).ok_or(ModelError::NotASum)?;
         }
-        let Some(opening) = opening else { return Ok(()) };
-        let unit = f64::from(SCORE_LENGTH);
-        let smoothing = spec.l2 + SMOOTHING * deviation / unit;
-        let pace = if self.has_few_cases(spec) { FEW_CASES_PACE } else { 1.0 };
-        let rule = self.trees.get_mut(opening).ok_or(ModelError::NotASum)?;
-        for node in rule.nodes.iter_mut().filter(|node| node.split.is_none()) {
-            let classes = sums.as_chunks().0.get(count_met(node)).ok_or(ModelError::NotASum)?;
-            let [negative, positive] = classes.map(|sum: i64| sum.max(0) as f64 / unit);
-            let step = libm::log((positive + smoothing) / (full_odds * negative + smoothing));
-            node.leaf = round_leaf(pace * spec.scale_step(step));
+        for track in &tracks {
+            let own = sums.split_off(..track.leaf_words).ok_or(ModelError::NotASum)?;
+            let Some(rule) = track.opening else { continue };
+            self.fill_rule(spec, rule, own, deviation).ok_or(ModelError::NotASum)?;
         }
+        let oldest = spec.list_growing_rules(self.round).start;
+        self.open.retain(|(tree, _)| *tree >= oldest);
         Ok(())
     }
 
-    /// The last landmark of rules says whether the first round has counted few cases.
-    fn has_few_cases(&self, spec: &BoostSpec) -> bool {
-        self.read_landmarks(spec).and_then(<[u32]>::last) == Some(&1)
+    fn append_winner(&mut self, search: &RuleSearch, word: i64) -> Option<()> {
+        let count = search.candidates.len();
+        let winner = read_winner(count, word.cast_unsigned()).checked_rem(count)?;
+        let place = self.find_open(search.tree.try_into().ok()?)?;
+        let (_, node) = self.open.get_mut(place)?;
+        *node =
+            search.candidates.get(winner)?.append_to(self.trees.get_mut(search.tree)?, *node)?;
+        Some(())
+    }
+
+    /// Gives the leaves of a rule their values.
+    fn fill_rule(
+        &mut self,
+        spec: &BoostSpec,
+        tree: usize,
+        sums: &[i64],
+        deviation: f64,
+    ) -> Option<()> {
+        let constraints = Constraints::new(spec, &self.cuts);
+        let find_order = |Condition { side, .. }: Condition| {
+            let direction = constraints.find_direction(side.split.column, side.split.value);
+            if side.is_right { direction } else { -direction }
+        };
+        let conditions = list_conditions(self.trees.get(tree)?, &spec.list_are_levels());
+        let orders = Vec::from_iter(conditions.into_iter().map(find_order));
+        let terms = RuleTerms::new(spec, self);
+        let rule = u32::try_from(tree).ok()?;
+        let find_value = |leaf, sums| terms.find_leaf_value(rule, leaf, sums, deviation);
+        let values = pool_leaves(sums.as_chunks().0, &orders, find_value);
+        for node in self.trees.get_mut(tree)?.nodes.iter_mut().filter(|node| node.split.is_none()) {
+            node.leaf = round_leaf(*values.get(count_met(node))?);
+        }
+        Some(())
     }
 }
