@@ -198,7 +198,7 @@ fn default_trees_find_a_rare_corner_and_a_missing_value() {
 fn a_weight_for_each_class_only_shifts_the_scores() {
     for spec in make_all_editions(1) {
         // The initial score seeds the candidates, so both trainings must come to rest.
-        let trees = if spec.has_rules() { 30 * spec.count_tracks() } else { 6 };
+        let trees = if spec.has_rules() { 40 * spec.count_tracks() } else { 6 };
         check_shift(BoostSpec { trees, ..spec });
     }
 }
