@@ -190,12 +190,11 @@ pub(super) fn describe_lost_rows(trainer: &CsvTrainer, rules: &OwnerRules) -> Op
 
 /// Describes an average that is done before it has read all vectors of a file.
 pub(super) fn describe_unread_vectors(workload: &Workload, rounds: u32) -> Option<String> {
-    let Workload::Average(average) = workload else { return None };
-    (rounds < average.rounds).then(|| {
+    let vectors = workload.rounds();
+    (workload.has_reals() && rounds < vectors).then(|| {
         format!(
-            "only {rounds} of {} vectors were averaged, because a mean equalled an earlier one. Create a job for the others, \
-             with the round's number as a further value",
-            average.rounds
+            "only {rounds} of {vectors} vectors were averaged, because a mean equalled an earlier one. Create a job for the others, \
+             with the round's number as a further value"
         )
     })
 }

@@ -87,9 +87,10 @@ fn an_average_fails_if_a_repeated_mean_leaves_vectors_unread() {
     let keys = "title = 't'\nmax_parties = 3\nquorum = 3\n[average]\ndim = 1\nrounds = 3";
     world.write("job.toml", keys);
     let job = world.run("job create job.toml").trim().to_owned();
-    let mut parties = [("a", "1\n2\n7\n"), ("b", "2\n3\n8\n"), ("c", "3\n1\n9\n")].map(|(name, lines)| {
-        world.spawn(name, &world.write(&format!("{name}.csv"), lines), &["--job", &job])
-    });
+    let mut parties =
+        [("a", "1\n2\n7\n"), ("b", "2\n3\n8\n"), ("c", "3\n1\n9\n")].map(|(name, lines)| {
+            world.spawn(name, &world.write(&format!("{name}.csv"), lines), &["--job", &job])
+        });
     assert_eq!(parties.each_mut().map(ChildProcess::ends), [false; 3]);
     assert!(world.said("a", "only 2 of 3 vectors were averaged"), "{}", world.log("a"));
 }
