@@ -122,7 +122,7 @@ def test_a_number_is_predicted_and_held_out_rows_end_the_training(sealed, tmp_pa
         models = q.run(lambda bank: bank.open(job).fit(rows.iloc[bank.index :: 3]))
         status = q.aggregator.status(job)
     assert status["outcome"] == {"status": "done"} and status["opened"] < status["rounds"]
-    errors = [told["rmse"] for told in status["held_out"]]
+    errors = [told["trimmed_rmse" if sealed else "rmse"] for told in status["held_out"]]
     if sealed:
         assert len(errors) == 1 and errors[0] < 0.4 * rows["bill_amt1"].std()
     else:

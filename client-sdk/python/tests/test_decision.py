@@ -91,9 +91,11 @@ def test_the_stores_of_local_have_no_budget():
 def test_a_weaker_job_runs_only_with_an_approval_or_a_standing_consent(protection, risk, tmp_path):
     rows = make_rows()
     schema = quorate.Schema.infer(rows, "fraud")
-    # Two such jobs fit the default budget, which is checked before the consent.
-    epsilon = 2 if protection == "shared_noise" else None
-    spec = quorate.Boost(schema, trees=2, depth=2, parties=3, epsilon=epsilon, **{protection: True})
+    if protection == "shared_noise":
+        # Two such jobs fit the default budget, which is checked before the consent.
+        spec = quorate.Train(schema, rounds=2, parties=3, epsilon=2, shared_noise=True)
+    else:
+        spec = quorate.Boost(schema, trees=2, depth=2, parties=3, **{protection: True})
     with run_banks(tmp_path) as q:
         first, second = q.create(spec), q.create(spec)
         assert_no_consent(risk, fit, q, first, rows)

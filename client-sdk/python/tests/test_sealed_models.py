@@ -58,13 +58,18 @@ def test_reasons_use_own_covers_and_equal_those_of_xgboost(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "weaker", [{"exact": True}, {"settings": {"scheme": "secagg-plus"}}], ids=["exact", "no tags"]
+    "make",
+    [
+        lambda schema: quorate.Boost(schema, parties=3, trees=2, exact=True),
+        lambda schema: quorate.Train(schema, parties=3, settings={"scheme": "secagg-plus"}),
+    ],
+    ids=["exact", "no tags"],
 )
-def test_consent_to_sealed_trees_covers_neither_exact_nor_unverified_totals(tmp_path, weaker):
+def test_consent_to_sealed_trees_covers_neither_exact_nor_unverified_totals(tmp_path, make):
     rows = make_rows()
     schema = quorate.Schema.infer(rows, "fraud", exact=True)
     with quorate.local(parties=3) as q:
-        job = q.create(quorate.Boost(schema, parties=3, trees=2, **weaker))
+        job = q.create(make(schema))
         services = {"aggregator": q.aggregator_url, "authorities": q.authority_urls}
         with quorate.Party(tmp_path / "bank", name="bank", **services) as bank:
             bank.decide(sealed=True, schema=schema)
