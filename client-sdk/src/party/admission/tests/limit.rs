@@ -115,6 +115,12 @@ fn count_rho(job: &Manifest, rows: f64) -> f64 {
     }
 }
 
+/// Returns the most rounds that one row enters. A training row of private trees is not in their validation round.
+fn count_entered_rounds(job: &Manifest) -> u32 {
+    let has_validation_round = job.workload.has_private_trees() && job.workload.holds_out();
+    job.workload.rounds() - u32::from(has_validation_round)
+}
+
 /// Converts at delta 1e-6 (Canonne, Kamath and Steinke, NeurIPS 2020, corollary 13).
 fn to_epsilon(rho: f64) -> f64 {
     let bound =
@@ -212,7 +218,7 @@ async fn offer_jobs(rules: &[Rule], mutant: Mutant) -> Result<(BTreeSet<String>,
             let rows = if seed.is_multiple_of(2) { 1.0 } else { 20.0 };
             for line in list_counted_rows(&owner, mutant) {
                 let rho = paid.entry(line).or_insert(earlier);
-                *rho += count_rho(job, rows) * f64::from(job.workload.rounds());
+                *rho += count_rho(job, rows) * f64::from(count_entered_rounds(job));
                 highest = highest.max(to_epsilon(*rho));
             }
             // The orders of `to_epsilon` lie on a grid.
