@@ -14,8 +14,19 @@ const BISECTIONS: u32 = 100;
 /// Steinke, arXiv 2004.00010, proposition 12).
 #[must_use]
 pub fn epsilon_zcdp(rho: f64, delta: f64) -> f64 {
-    // epsilon = rho + 2 sqrt(rho ln(1 / delta)) is always enough (Bun, Steinke, arXiv 1605.02065).
-    least_epsilon(rho, delta, log_delta_zcdp, |rho, log| rho + 2.0 * libm::sqrt(rho * log))
+    least_epsilon(rho, delta, log_delta_zcdp, bound_epsilon)
+}
+
+/// Returns whether [`epsilon_zcdp`] is at most `limit`. Every round asks this, and a clear case needs no search.
+#[doc(hidden)]
+#[must_use]
+pub fn is_within_zcdp(rho: f64, delta: f64, limit: f64) -> bool {
+    bound_epsilon(rho, -libm::log(delta)) <= limit || epsilon_zcdp(rho, delta) <= limit
+}
+
+/// Returns an epsilon that is always enough, given ln(1 / delta) (Bun, Steinke, arXiv 1605.02065, proposition 1.3).
+fn bound_epsilon(rho: f64, log: f64) -> f64 {
+    rho + 2.0 * libm::sqrt(rho * log)
 }
 
 /// The least epsilon of Gaussian releases with squared mu = sum of 1/sigma^2 (sigma in units of the

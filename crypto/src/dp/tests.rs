@@ -6,8 +6,8 @@ use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{CryptoRng, SeedableRng};
 
 use super::account::{
-    delta_gaussian, delta_zcdp, epsilon_gaussian, epsilon_zcdp, rho_of_sigma, sigma_for_gaussian,
-    sigma_for_zcdp,
+    delta_gaussian, delta_zcdp, epsilon_gaussian, epsilon_zcdp, is_within_zcdp, rho_of_sigma,
+    sigma_for_gaussian, sigma_for_zcdp,
 };
 use super::encode::{SumOfCodes, ddg_rho, scaled_sensitivity, tau};
 use super::statistics::{goodness_of_fit, two_samples, variance};
@@ -266,6 +266,19 @@ fn sigma_and_delta_invert_epsilon() {
             assert!(close(found, sigma, 1e-6), "{rho} {delta}: {found} not {sigma}");
             assert!(close(delta_zcdp(rho, zcdp), delta, 1e-5));
             assert!(close(delta_gaussian(2.0 * rho, exact), delta, 1e-5));
+        }
+    }
+}
+
+#[test]
+fn the_quick_comparison_with_a_limit_agrees_with_the_search() {
+    for rho in [f64::NAN, -1.0, 0.0, 1e-9, 0.01, 0.31, 2.0, 1e6, f64::INFINITY] {
+        for delta in [f64::NAN, 0.0, 1e-12, 1e-6, 1e-3, 1.0, 2.0] {
+            let epsilon = epsilon_zcdp(rho, delta);
+            for limit in [0.0, epsilon.next_down().max(0.0), epsilon, 4.0, 10.0, f64::INFINITY] {
+                let found = is_within_zcdp(rho, delta, limit);
+                assert_eq!(found, epsilon <= limit, "{rho} {delta} {limit}");
+            }
         }
     }
 }

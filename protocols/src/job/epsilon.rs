@@ -48,6 +48,9 @@ impl Manifest {
     /// promises nothing.
     #[must_use]
     pub fn hides_records(&self) -> bool {
-        self.epsilon().is_some_and(|(epsilon, _)| epsilon <= MOST_EPSILON)
+        if let Workload::Vertical(_) = self.workload {
+            return self.epsilon().is_some_and(|(epsilon, _)| epsilon <= MOST_EPSILON);
+        }
+        self.privacy.noise().is_some_and(|noise| noise.hides_records(self.workload.charges()))
     }
 }

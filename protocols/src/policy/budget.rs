@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_crypto::dp::account::{delta_zcdp, epsilon_gaussian, epsilon_zcdp};
+use quorate_crypto::dp::account::{delta_zcdp, epsilon_gaussian, epsilon_zcdp, is_within_zcdp};
 use quorate_crypto::merkle::Hash;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -219,8 +219,8 @@ impl BudgetAccount {
         let promised = tightest.map(|promise| (promise.figures(), BY_JOB));
         let own = limit.map(|limit| ((limit, noise.delta.min(OWNER_DELTA)), BY_OWNER));
         for ((allowed, delta), source) in promised.into_iter().chain(own) {
-            let epsilon = epsilon_zcdp(rho, delta);
-            if !holds(Check::Budget, epsilon <= allowed) {
+            if !holds(Check::Budget, is_within_zcdp(rho, delta, allowed)) {
+                let epsilon = epsilon_zcdp(rho, delta);
                 return Err(Rejection::new(
                     Code::BudgetSpent,
                     format!(

@@ -4,7 +4,7 @@ mod budget;
 pub mod companions;
 pub mod noise;
 
-use quorate_crypto::dp::account::epsilon_zcdp;
+use quorate_crypto::dp::account::{epsilon_zcdp, is_within_zcdp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -104,13 +104,17 @@ impl NoiseSpec {
     /// Returns whether the noise of `rounds` rounds hides a record: epsilon is at most [`MOST_EPSILON`].
     #[must_use]
     pub fn hides_records(&self, rounds: u32) -> bool {
-        self.epsilon_of(rounds) <= MOST_EPSILON
+        is_within_zcdp(self.sum_rho(rounds), self.delta, MOST_EPSILON)
     }
 
     /// epsilon of `rounds` rounds, by zCDP.
     #[must_use]
     pub fn epsilon_of(&self, rounds: u32) -> f64 {
-        epsilon_zcdp(rho_of(u128::from(self.rho()).saturating_mul(rounds.into())), self.delta)
+        epsilon_zcdp(self.sum_rho(rounds), self.delta)
+    }
+
+    fn sum_rho(&self, rounds: u32) -> f64 {
+        rho_of(u128::from(self.rho()).saturating_mul(rounds.into()))
     }
 }
 

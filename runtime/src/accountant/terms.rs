@@ -1,6 +1,6 @@
 //! Implements what the rules of a party's owner make a job pay.
 
-use quorate_crypto::dp::account::epsilon_zcdp;
+use quorate_crypto::dp::account::{epsilon_zcdp, is_within_zcdp};
 use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::policy::{Charge, OWNER_DELTA};
 use quorate_protocols::rejection::{Code, Rejection};
@@ -56,10 +56,10 @@ impl RowBudget {
     /// Rejects a charge that takes the account from the rho `before` beyond the limit.
     pub(super) fn check(&self, before: f64, after: f64) -> Result<(), Rejection> {
         let Self { name, limit, carried, remedy } = self;
-        let total = |rho: f64| epsilon_zcdp(rho + carried, OWNER_DELTA);
-        if after <= before || total(after) <= *limit {
+        if after <= before || is_within_zcdp(after + carried, OWNER_DELTA, *limit) {
             return Ok(());
         }
+        let total = |rho: f64| epsilon_zcdp(rho + carried, OWNER_DELTA);
         let why = format!(
             "the job would take the budget {name} from epsilon {:.2} to {:.2}, but its limit is \
              {limit}; {remedy}",

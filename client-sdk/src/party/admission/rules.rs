@@ -12,7 +12,7 @@ use quorate_models::internal::find_aimed_schema;
 use quorate_protocols::fedv;
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::{AcceptancePolicy, Manifest, Protection};
-use quorate_protocols::policy::{MOST_EPSILON, NoiseSpec, OWNER_DELTA, Unit};
+use quorate_protocols::policy::{NoiseSpec, OWNER_DELTA, Unit};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::sealed::check_sealed_policy;
 use quorate_protocols::wire::Name;
@@ -112,7 +112,7 @@ fn hides_party(job: &Manifest) -> bool {
         return false;
     };
     let for_owner = NoiseSpec { delta: OWNER_DELTA, ..noise.clone() };
-    for_owner.epsilon_of(job.workload.charges()) <= MOST_EPSILON
+    for_owner.hides_records(job.workload.charges())
 }
 
 fn require_own_name(_: &OwnerRules, job: &Manifest, stored: &StoredFacts) -> Verdict {
