@@ -3,14 +3,17 @@
 //! They pass a balancer that ends TLS, which a client's certificate does not. Each is for one service, named
 //! by its key, and lives five minutes by that service's clock.
 
+use std::collections::HashMap;
 use std::fmt;
 use std::str::FromStr;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation};
 use quorate_crypto::keys::{Identity, VerifyKey};
+use quorate_crypto::merkle::{Hash, hash_parts};
 use quorate_protocols::wire::Name;
 use serde::{Deserialize, Serialize};
 
@@ -106,37 +109,94 @@ pub fn claimed(token: &str) -> Result<Subject, CallerError> {
     claims.sub.parse()
 }
 
-/// Checks a token of the caller with this key, at the service with the key `service`.
-///
-/// # Errors
-/// [`CallerError`].
-pub fn check(token: &str, caller: &VerifyKey, service: &[VerifyKey]) -> Result<(), CallerError> {
+/// Checks the tokens of one service's callers.
+pub struct TokenChecker {
+    /// The keys of the service.
+    audiences: Vec<VerifyKey>,
+    /// The hash and the expiry of the last good token of each key. A caller sends one token with thousands of requests.
+    accepted: Mutex<HashMap<VerifyKey, (Hash, u64)>>,
+}
+
+impl TokenChecker {
+    /// Accepts tokens for any of these keys of a service.
+    #[must_use]
+    pub fn new(audiences: Vec<VerifyKey>) -> Self {
+        Self { audiences, accepted: Mutex::default() }
+    }
+
+    /// Checks a token of the caller with this key.
+    ///
+    /// # Errors
+    /// [`CallerError`].
+    pub fn check(&self, token: &str, caller: &VerifyKey) -> Result<(), CallerError> {
+        self.check_at(token, caller, crate::clock::now_ms() / 1000)
+    }
+
+    fn check_at(&self, token: &str, caller: &VerifyKey, now_s: u64) -> Result<(), CallerError> {
+        let hash = hash_parts("quorate/caller-token/1", &[token.as_bytes()]);
+        let known = self.lock().get(caller).copied().filter(|(known, _)| *known == hash);
+        let expiry = match known {
+            Some((_, expiry)) => expiry,
+            None => verify(token, caller, &self.audiences)?,
+        };
+        // A maker cannot give its token a longer life, or one that begins later.
+        if !(now_s.saturating_sub(LEEWAY_S)..=now_s + LIFE_S + LEEWAY_S).contains(&expiry) {
+            return Err(CallerError::Expired);
+        }
+        self.lock().insert(*caller, (hash, expiry));
+        Ok(())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<VerifyKey, (Hash, u64)>> {
+        self.accepted.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns when a token expires, if the `caller` has signed it for this `service`.
+fn verify(token: &str, caller: &VerifyKey, service: &[VerifyKey]) -> Result<u64, CallerError> {
     let mut validation = Validation::new(Algorithm::EdDSA);
-    validation.leeway = LEEWAY_S;
+    validation.validate_exp = false;
     let names: Vec<String> = service.iter().map(|key| hex::encode(key.0)).collect();
     validation.set_audience(&names);
     validation.set_required_spec_claims(&["exp", "aud", "sub"]);
     let key = DecodingKey::from_ed_der(&caller.0);
-    let claims = match jsonwebtoken::decode::<Claims>(token, &key, &validation) {
-        Ok(token) => token.claims,
-        Err(error) => {
-            return Err(match error.kind() {
-                ErrorKind::ExpiredSignature => CallerError::Expired,
-                ErrorKind::InvalidAudience => CallerError::Foreign,
-                ErrorKind::InvalidSignature => CallerError::BadSignature,
-                _ => CallerError::Malformed,
-            });
-        }
-    };
-    // A maker cannot give its token a longer life, or one that begins later.
-    let latest = crate::clock::now_ms() / 1000 + LIFE_S + LEEWAY_S;
-    if claims.exp > latest { Err(CallerError::Expired) } else { Ok(()) }
+    match jsonwebtoken::decode::<Claims>(token, &key, &validation) {
+        Ok(token) => Ok(token.claims.exp),
+        Err(error) => Err(match error.kind() {
+            ErrorKind::InvalidAudience => CallerError::Foreign,
+            ErrorKind::InvalidSignature => CallerError::BadSignature,
+            _ => CallerError::Malformed,
+        }),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::clock::now_ms;
+
+    fn check(token: &str, caller: &VerifyKey, service: &[VerifyKey]) -> Result<(), CallerError> {
+        TokenChecker::new(service.to_vec()).check(token, caller)
+    }
+
+    #[test]
+    fn a_token_that_was_good_still_expires_and_vouches_for_no_other() {
+        let (me, other) = (Identity::from_bytes(&[1; 64]), Identity::from_bytes(&[2; 64]));
+        let service = VerifyKey([3; 32]);
+        let checker = TokenChecker::new(vec![service]);
+        let [token, forged] =
+            [&me, &other].map(|signer| sign(&Subject::Aggregator, signer, &service, 1000));
+        for (token, signer, now_s, outcome) in [
+            (&token, &me, 1000, Ok(())),
+            (&token, &me, 1000 + LIFE_S + LEEWAY_S, Ok(())),
+            (&token, &me, 1001 + LIFE_S + LEEWAY_S, Err(CallerError::Expired)),
+            (&token, &me, 999 - LEEWAY_S, Err(CallerError::Expired)),
+            (&token, &other, 1000, Err(CallerError::BadSignature)),
+            (&forged, &me, 1000, Err(CallerError::BadSignature)),
+        ] {
+            assert_eq!(checker.check_at(token, &signer.verify_key(), now_s), outcome, "{now_s}");
+        }
+    }
 
     #[test]
     fn a_token_is_good_for_one_service_and_five_minutes() {

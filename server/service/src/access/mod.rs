@@ -226,6 +226,7 @@ pub struct AccessGuard {
     passthrough: Option<Passthrough>,
     /// The keys by which others know it: the earlier ones, and that of now.
     own: Vec<VerifyKey>,
+    callers: caller::TokenChecker,
     is_open: bool,
     /// Whether callers from elsewhere can reach it.
     reachable: bool,
@@ -329,6 +330,12 @@ impl ServiceAccess {
         }
         let is_open =
             setup.enrolment.map_or(access == Access::Anyone, |own| own == Enrolment::Open);
+        let own = Vec::from_iter(setup.earlier.iter().copied().chain([verify]));
+        // A thief of an aggregator's replaced key can collect tokens for that key from parties that still trust it.
+        let audiences = match service.kind {
+            ServiceKind::Authority => own.clone(),
+            ServiceKind::Aggregator => vec![service.verify],
+        };
         let guard = AccessGuard {
             tokens: RwLock::new(tokens::load_valid(store, is_open).await?),
             tokens_read: Instant::now().into(),
@@ -339,7 +346,8 @@ impl ServiceAccess {
             behind_tls: behind && url_is_secure,
             service,
             passthrough,
-            own: setup.earlier.iter().copied().chain([verify]).collect(),
+            own,
+            callers: caller::TokenChecker::new(audiences),
             operator,
             near,
             naming: tokio::sync::Mutex::default(),
@@ -611,16 +619,11 @@ impl AccessGuard {
             let other_issuer = self.provider().and_then(|provider| provider.reject_issuer(token));
             other_issuer.unwrap_or_else(|| unknown(error))
         })?;
-        // A thief of an aggregator's replaced key can collect tokens for that key from parties that still trust it.
-        let audiences = match self.service.kind {
-            ServiceKind::Authority => self.own.as_slice(),
-            ServiceKind::Aggregator => std::slice::from_ref(&self.service.verify),
-        };
         let mut again = false;
         loop {
             let key = self.people()?.key(&subject, again).await?;
             let key = key.ok_or_else(|| reject_unknown(&subject))?;
-            match caller::check(token, &key, audiences) {
+            match self.callers.check(token, &key) {
                 // Its keys may have changed since they were read.
                 Err(CallerError::BadSignature) if !again => again = true,
                 checked => {
