@@ -17,7 +17,7 @@ use quorate_protocols::wire::{Name, Signed, Verified, decode, encode};
 use quorate_runtime::backoff::Backoff;
 use quorate_runtime::blob::BlobReader;
 use quorate_runtime::clock::os_rng;
-use quorate_runtime::internal::vectors::{EngineError, blocking};
+use quorate_runtime::internal::vectors::{EngineError, blocking, working};
 use quorate_runtime::store::Batch;
 use tokio::time::{Instant, timeout};
 
@@ -212,7 +212,10 @@ impl Search<'_> {
         let halves = loop {
             progress = match progress {
                 Ok(RunProgress::Ask(run, request)) => match self.ask(&request).await {
-                    Ok(answer) => blocking(move || run.take_answer(&answer)).await?,
+                    Ok(answer) => {
+                        working(run.is_midway(answer.len()), move || run.take_answer(&answer))
+                            .await?
+                    }
                     Err(why) => Err(why),
                 },
                 Ok(RunProgress::Done(halves)) => break halves,

@@ -16,7 +16,7 @@ use quorate_protocols::sealed::{OpenRun, OpenedSearch, SearchRequest, SearcherRu
 use quorate_protocols::wire::{decode, decode_own, encode};
 use quorate_runtime::clock::{now_ms, os_rng};
 use quorate_runtime::machine::log_line;
-use quorate_runtime::ports::{compute, spawn};
+use quorate_runtime::ports::compute;
 use quorate_runtime::store::Batch;
 use quorate_service::driver::Failure;
 use quorate_service::http::problem::Answer;
@@ -54,15 +54,12 @@ pub(crate) async fn answer(
 ) -> Answer {
     let (job, request) = (routes::job_id(&job)?, decode(&body)?);
     let authority = authority.of(&job).await;
-    // A task of its own, so that a caller who goes away cannot release the lock in the middle of a write.
-    let answered = spawn(async move {
-        let answered = respond(&authority, job, request).await;
-        if let Err(Failure::Refused(rejection)) = &answered {
-            authority.driver.log_refusal(&job, rejection).await?;
-        }
-        answered
-    });
-    Ok(routes::octets(answered.await.map_err(|_| Failure::Interrupted)??))
+    // Every POST runs to its end, so a caller who goes away cannot release the lock in the middle of a write.
+    let answered = respond(&authority, job, request).await;
+    if let Err(Failure::Refused(rejection)) = &answered {
+        authority.driver.log_refusal(&job, rejection).await?;
+    }
+    Ok(routes::octets(answered?))
 }
 
 /// Returns a job that may run, and whose keys are still valid.
@@ -133,7 +130,11 @@ async fn respond(
         }
         SearchRequest::Step { run, number, sealed } => {
             let run = take_run(slot, run)?;
-            Ok(keep(slot, work(move || run.step(number, sealed)).await?))
+            let stepped = match run.is_midway(sealed.len()) {
+                true => run.step(number, sealed)?,
+                false => work(move || run.step(number, sealed)).await?,
+            };
+            Ok(keep(slot, stepped))
         }
         SearchRequest::Open(signed) => {
             let run = OpenRun::check(&signed, load_job(authority, &job).await?.manifest())?;

@@ -136,6 +136,13 @@ impl CheckedEvaluator {
         NodeWords { shape: self.shape, words, noise, is_lead, hints }
     }
 
+    /// Returns the length of a server's messages in the layers of gates that are left.
+    #[must_use]
+    pub fn count_bytes_left(&self) -> usize {
+        let circuit = &self.wires.circuit;
+        (self.layer.max(1)..circuit.layers.len()).map(|at| circuit.count_product_bytes(at)).sum()
+    }
+
     /// Returns the length of every server's message in the next exchange, or `None` after the last.
     #[must_use]
     pub fn count_next_bytes(&self) -> Option<usize> {

@@ -116,6 +116,11 @@ pub trait SearchRun: Send {
     /// # Errors
     /// [`Code::Malformed`] unless the dealer or the searcher has sent it for this request, and [`Code::CheckFailed`].
     fn take_answer(self: Box<Self>, answer: &[u8]) -> Result<RunProgress, Rejection>;
+
+    /// Returns whether an answer of this length only needs gates evaluated, which is quick.
+    fn is_midway(&self, _len: usize) -> bool {
+        false
+    }
 }
 
 /// What a run needs next.

@@ -48,6 +48,12 @@ impl SearcherRun {
         self.describe().1
     }
 
+    /// Returns whether a step of this length only evaluates gates, which is quick.
+    #[must_use]
+    pub fn is_midway(&self, len: usize) -> bool {
+        self.searcher.is_midway(len)
+    }
+
     /// Answers a step. A repetition of the last step gets the same answer (R2).
     ///
     /// # Errors

@@ -291,6 +291,10 @@ impl CheckedRun {
 }
 
 impl SearchRun for CheckedRun {
+    fn is_midway(&self, len: usize) -> bool {
+        matches!(&self.phase, Phase::Exchange(state) if state.0.is_midway(len))
+    }
+
     fn take_answer(mut self: Box<Self>, answer: &[u8]) -> Result<RunProgress, Rejection> {
         match core::mem::replace(&mut self.phase, Phase::Dealing) {
             Phase::Dealing => self.take_dealing(answer),

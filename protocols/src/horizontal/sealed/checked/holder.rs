@@ -289,4 +289,9 @@ impl PartRun {
     pub(super) fn is_complete(&self) -> bool {
         self.evaluator.count_next_bytes().is_none()
     }
+
+    /// Returns whether a message of this length leaves the part incomplete, so that no proof follows it.
+    pub(super) fn is_midway(&self, len: usize) -> bool {
+        len < self.evaluator.count_bytes_left()
+    }
 }

@@ -82,6 +82,10 @@ impl CheckedSearcher {
         (self.holder.round.layout.round, self.holder.run, &self.holder.secrets[0])
     }
 
+    pub(in super::super) fn is_midway(&self, len: usize) -> bool {
+        self.current.as_ref().is_some_and(|(part, _)| part.is_midway(len))
+    }
+
     /// Answers the plaintext of a step.
     pub(in super::super) fn answer(&mut self, request: &[u8]) -> Result<Vec<u8>, Rejection> {
         let (mut rest, mut answer) = (request, Vec::new());
