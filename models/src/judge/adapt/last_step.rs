@@ -26,8 +26,8 @@ const TRUSTED_RULES: f64 = 45.0;
 /// The joint model's share in the label of the trees on top.
 const INERTIA: f64 = 0.7;
 const TOP_L2: f64 = 3.0;
-/// The most bins that fit a byte, beside the missing values.
-const BINS: u32 = 255;
+/// With one more for the missing values, these are the most bins of a narrow column, which is much faster to count.
+const BINS: u32 = 254;
 const LEAST_BIN_ROWS: u32 = 3;
 /// The folds try the multiples of this number of trees.
 const TREE_STEP: u32 = 20;
@@ -94,7 +94,7 @@ impl LastStep {
         joint: Ensemble,
         facts: JointFacts<'_>,
         rows: &BankRows,
-    ) -> Result<Self, LearnError> {
+    ) -> Self {
         let spec = BoostSpec {
             // With a least gain, a small bank's trees hardly split.
             gamma: 0.0,
@@ -105,7 +105,7 @@ impl LastStep {
             ..choose_settings(shared, shared.schema.clone(), rows.data.rows)
         };
         let weight = 1.0 - facts.measure_trust(&joint) * (1.0 - facts.find_share(rows) / 2.0);
-        Ok(Self { joint: joint.cover(&spec, &rows.data)?, spec, weight })
+        Self { spec, joint, weight }
     }
 
     /// Chooses the number of trees by the log loss in a cross-validation. Returns `None` if the rows allow no folds.
@@ -145,6 +145,7 @@ impl LastStep {
     /// Trains so many own trees and trees on top, and mixes them with the joint model.
     pub(crate) fn train(&self, rows: &BankRows, count: u32) -> Result<MixedTrees, LearnError> {
         let Self { spec, joint, weight } = self;
+        let joint = joint.clone().cover(spec, &rows.data)?;
         // Thinning has raised the log-odds of these rows.
         let shift = rows.find_shift();
         #[expect(clippy::cast_possible_truncation, reason = "log-odds are small")]
@@ -154,10 +155,12 @@ impl LastStep {
         let top = OwnTraining::new(&BoostSpec { l2: TOP_L2, ..spec.clone() }, &start, &rows.data);
         let top = top.on_top_of(joint_scores.collect(), INERTIA)?;
         let mut trainings = [OwnTraining::new(spec, &start, &rows.data), top];
-        let mut grown = on_all_cores(&mut trainings, |training| training.grow(count)).into_iter();
+        let results = on_all_cores(&mut trainings, |training| training.grow(count));
+        results.into_iter().collect::<Result<(), _>>()?;
 
-        let own = grown.next().ok_or(LearnError::State)??.shift(-shift);
-        let stacked = joint.stack(spec, &grown.next().ok_or(LearnError::State)??);
+        let [own, top] = trainings;
+        let own = own.to_ensemble()?.shift(-shift);
+        let stacked = joint.stack(spec, &top.to_ensemble()?);
         let mixed = stacked.mix(spec, &own, *weight);
         Ok(MixedTrees { own, stacked, mixed })
     }

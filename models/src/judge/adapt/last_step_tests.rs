@@ -21,7 +21,7 @@ fn plan(joint: &ModelFile, text: &str, class_rows: Option<[u64; 2]>) -> (LastSte
     let shared = find_trees(joint).unwrap();
     let rows = BankRows::new(&read(text, &joint.workload), &RowKeys::default());
     let ensemble = Ensemble::new(shared, trees(&joint.state).unwrap());
-    (LastStep::new(shared, ensemble, JointFacts { class_rows, spent: None }, &rows).unwrap(), rows)
+    (LastStep::new(shared, ensemble, JointFacts { class_rows, spent: None }, &rows), rows)
 }
 
 #[test]

@@ -411,7 +411,7 @@ impl<'a> Adapter<'a> {
         let ensemble = Ensemble::new(find_trees(joint)?, trees(&joint.state)?);
         let spent = joint.noise.as_ref().map(|noise| (noise, joint.count_charges()));
         let facts = JointFacts { class_rows: self.joint.provenance.class_rows, spent };
-        LastStep::new(self.shared, ensemble, facts, rows)
+        Ok(LastStep::new(self.shared, ensemble, facts, rows))
     }
 
     /// Trains a candidate on all rows, with the numbers of trees that were `compared`.

@@ -238,7 +238,7 @@ impl Trial {
         let spent = self.job.privacy.noise().map(|noise| (noise, workload.charges()));
         let rows = &seen.keep(|row| is_training[row] || !is_trial).thin();
         let facts = JointFacts { class_rows, spent };
-        let step = LastStep::new(spec, Ensemble::new(spec, trees(model)?), facts, &seen.thin())?;
+        let step = LastStep::new(spec, Ensemble::new(spec, trees(model)?), facts, seen);
         let mut adapted = joint.clone();
         if let Some(count) = step.choose_count(rows)? {
             adapted.replace_joint(step.score(&step.train(rows, count)?, &parts.held_out)?);

@@ -136,11 +136,10 @@ impl Ensemble {
         };
         let weighted = rows.scores(&spec, &boost).into_iter().zip(data.list_weights(&spec.schema));
         let curvatures: Vec<i64> = weighted.map(curvature).collect();
-        for tree in &mut self.trees {
-            tree.nodes.iter_mut().for_each(|node| node.hessian = 1);
-            for (row, curvature) in rows.rows().zip(&curvatures) {
-                let leaf = tree.leaf(row, &rows.bins) as usize;
-                tree.nodes.get_mut(leaf).ok_or(LearnError::State)?.hessian += curvature;
+        let covers = rows.weigh_leaves(&spec, &boost, &curvatures);
+        for (tree, covers) in self.trees.iter_mut().zip(covers) {
+            for (node, cover) in tree.nodes.iter_mut().zip(covers) {
+                node.hessian = 1 + cover;
             }
             tree.add_up_hessians();
         }

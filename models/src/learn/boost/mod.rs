@@ -205,24 +205,53 @@ impl BinnedRows {
     /// Of each row a score for each output, in units of 2^-[`SCORE_BITS`].
     #[must_use]
     pub fn scores(&self, spec: &BoostSpec, boost: &Boost) -> Vec<Vec<i64>> {
-        let (trees, outputs, width) = (boost.chosen(spec), spec.outputs(), self.columns.max(1));
+        let outputs = spec.outputs();
+        let values = Vec::from_iter(boost.chosen(spec).iter().map(plan::list_values).enumerate());
+        let mut scores = Vec::with_capacity(self.rows().len());
+        self.visit_blocks(spec, boost, |mut block, descents| {
+            block.add_trees((&values, outputs), descents);
+            scores.extend(block.scores.chunks_exact(outputs).map(<[i64]>::to_vec));
+        });
+        scores
+    }
+
+    /// Returns for each node of each tree the sum of the `weights` of the rows that end there.
+    fn weigh_leaves(&self, spec: &BoostSpec, boost: &Boost, weights: &[i64]) -> Vec<Vec<i64>> {
+        let trees = boost.chosen(spec).iter();
+        let mut sums = Vec::from_iter(trees.map(|tree| vec![0; tree.nodes.len()]));
+        let mut first = 0;
+        self.visit_blocks(spec, boost, |block, descents| {
+            for (sums, descent) in sums.iter_mut().zip(descents.values()) {
+                let leaves = block.find_leaves(descent);
+                for (row, weight) in weights[first..][..block.rows()].iter().enumerate() {
+                    sums[usize::from(leaves.get(row))] += weight;
+                }
+            }
+            first += block.rows();
+        });
+        sums
+    }
+
+    /// Visits each block of these rows, with its initial scores and the way through each tree.
+    fn visit_blocks(
+        &self,
+        spec: &BoostSpec,
+        boost: &Boost,
+        mut visit: impl FnMut(BinnedBlock, &BTreeMap<usize, Descent>),
+    ) {
+        let width = self.columns.max(1);
         let mut columns = list_all_cells(spec, boost).columns;
         columns.truncate(self.columns);
-        let descents = trees.iter().map(|tree| Descent::new(tree, &columns));
+        let descents = boost.chosen(spec).iter().map(|tree| Descent::new(tree, &columns));
         let descents = BTreeMap::from_iter(descents.enumerate());
-        let values = Vec::from_iter(trees.iter().map(plan::list_values).enumerate());
-        let mut scores = Vec::with_capacity(self.rows().len());
         for rows in self.values.chunks(count_block_rows(width) * width) {
-            let cells = columns.iter().map(|own| {
-                let cells = rows.chunks_exact(width).map(|row| u32::from(row[own.column]));
-                BinnedColumn::new(&Vec::from_iter(cells), own.width)
+            let cells = columns.iter().map(|column| {
+                let cells = rows.chunks_exact(width).map(|row| u32::from(row[column.column]));
+                BinnedColumn::new(&Vec::from_iter(cells), column.width)
             });
-            let base = vec![boost.base; rows.len() / width * outputs];
-            let mut block = BinnedBlock::unlabelled(cells.collect(), rows.len() / width, base);
-            block.add_trees((&values, outputs), &descents);
-            scores.extend(block.scores.chunks_exact(outputs).map(<[i64]>::to_vec));
+            let base = vec![boost.base; rows.len() / width * spec.outputs()];
+            visit(BinnedBlock::unlabelled(cells.collect(), rows.len() / width, base), &descents);
         }
-        scores
     }
 }
 

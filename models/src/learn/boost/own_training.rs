@@ -35,14 +35,19 @@ impl<'a> OwnTraining<'a> {
     }
 
     /// Continues up to so many trees.
-    pub(crate) fn grow(&mut self, count: u32) -> Result<Ensemble, LearnError> {
+    pub(crate) fn grow(&mut self, count: u32) -> Result<(), LearnError> {
         let Self { spec, workload, state, booster, rows } = self;
         for round in trees(state)?.round..spec.first_round(count.min(spec.trees)) {
             let words = Booster::sum(booster, spec, state, BlockSource::Whole(rows))?;
             let (rows, body) = Booster::finish(spec, state, words)?;
             *state = state.advance(workload, round, &OpenedSum { rows, body })?;
         }
-        Ok(Ensemble::new(spec, trees(state)?))
+        Ok(())
+    }
+
+    /// Returns the complete trees.
+    pub(crate) fn to_ensemble(&self) -> Result<Ensemble, LearnError> {
+        Ok(Ensemble::new(&self.spec, trees(&self.state)?))
     }
 
     /// Puts other rows into the training's bins.
