@@ -123,12 +123,9 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
                         figure(last.recall)
                     )?;
                 }
-                writeln!(
-                    out,
-                    "- AUC: {}\n- Log loss: {}\n",
-                    figure(last.auc),
-                    figure(last.log_loss)
-                )?;
+                let name = last.accuracy.map_or("AUC", |_| "Accuracy");
+                writeln!(out, "- {name}: {}", figure(last.accuracy.or(last.auc)))?;
+                writeln!(out, "- Log loss: {}\n", figure(last.log_loss))?;
             }
         }
         if is_sealed {

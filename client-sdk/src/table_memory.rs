@@ -28,6 +28,7 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Name, decode_own, encode};
+use quorate_protocols::workload::Workload;
 use serde::{Deserialize, Serialize};
 
 use crate::accountant::{Accountant, BudgetError};
@@ -70,8 +71,8 @@ pub(crate) enum ChangedRows {
     )]
     DataSet(String),
     #[error(
-        "this job has already counted other rows than those that the party is given now; start the party with the same file and \
-         flags as before, such as --max-unusable-share, or create a new job"
+        "this job has already counted other rows than those that the party is given now; start the party with the same file, \
+         schema and flags as before, such as --max-unusable-share, or create a new job"
     )]
     Counted,
     #[error(
@@ -235,14 +236,21 @@ impl TableMemory {
     /// `whole` if that differs. It `is_lost` if more of its values are
     /// unusable than its owner wants. Stores nothing of it. Blocks, so it belongs on a thread that may.
     ///
+    /// # Security
+    /// The mark of paired rules covers the hash of the `customers`. With other customers, a restarted party would count training
+    /// rows in the validation.
+    ///
     /// # Errors
     /// [`ChangedRows`], a [`PartyError`] if the party must leave the job, failures of the store.
     pub(crate) fn examine(
         &self,
         (table, whole): (&Table, Option<&Table>),
+        customers: u64,
         job: &Manifest,
         is_lost: bool,
     ) -> anyhow::Result<ExaminedTable> {
+        let is_paired =
+            matches!(job.workload.whole(), Workload::Boost(spec) if spec.has_paired_rules());
         let others = self.charge_window(table, job)?;
         let months = others.list_all(&self.data_set);
         let is_paid = job.privacy.noise().is_some() || job.is_sealed();
@@ -272,7 +280,7 @@ impl TableMemory {
             let order = depends_on_order(workload).then(|| own.order());
             let mut mark = JobMark {
                 data_set: self.data_set.clone(),
-                rows: order.unwrap_or(own.mark()),
+                rows: order.unwrap_or(own.mark()) ^ if is_paired { customers } else { 0 },
                 is_lost,
                 is_empty: is_lost,
                 needs_consent: false,

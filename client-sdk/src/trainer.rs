@@ -466,6 +466,7 @@ impl CsvTrainer {
             }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             let fitted = FittedBlocks::of_job(&table, job, self.party.as_str())?;
+            let customers = fitted.hash_customers();
             let notes = table.notes().iter().chain(&units).chain(&doubts).map(Remark::warning);
             let mut remarks: Vec<Remark> = notes.chain(fitted.remarks).collect();
             (self.losses, self.unread_column) = (fitted.losses, fitted.unread_column);
@@ -475,7 +476,7 @@ impl CsvTrainer {
             // One row more could tip the balance, and noise would not hide that all others count
             // for it.
             let is_lost = why.is_some() && !has_noise;
-            let mut examined = self.examine(&table, job, is_lost)?;
+            let mut examined = self.examine(&table, customers, job, is_lost)?;
             remarks.extend(examined.iter_mut().flat_map(|table| std::mem::take(&mut table.notes)));
             let is_empty = examined.as_ref().map_or(is_lost, ExaminedTable::is_empty);
             // With noise all rows count, so a feature beyond the owner's limit is only a warning.
@@ -532,6 +533,7 @@ impl CsvTrainer {
     fn examine(
         &self,
         table: &Table,
+        customers: u64,
         job: &Manifest,
         is_lost: bool,
     ) -> anyhow::Result<Option<ExaminedTable>> {
@@ -542,7 +544,7 @@ impl CsvTrainer {
             let mut whole = self.read(schema, false).ok()?;
             whole.adapt(&self.own.for_table(&whole)).ok().map(|()| whole)
         });
-        let examined = memory.examine((table, whole.as_ref()), job, is_lost);
+        let examined = memory.examine((table, whole.as_ref()), customers, job, is_lost);
         // A column that could not be decoded would look like a change.
         whole.iter().chain([table]).try_for_each(Table::check_decoding)?;
         examined.map(Some)

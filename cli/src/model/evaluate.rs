@@ -16,7 +16,7 @@ use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::data::UnusableValues;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
-use quorate_client::learn::fit::Fitted;
+use quorate_client::learn::fit::{Fitted, describe_clipped_target};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::{FORMAT, ModelFile};
 use quorate_client::learn::plaintext_reference::alone;
@@ -93,11 +93,13 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
     let most = workload.max_table_rows().max(table.rows() as u64);
     // Past the limit of the counts, a sample is measured, and a note says so.
     let workload = with_max_rows(&workload, 1, most).unwrap_or_else(|_| workload.clone());
-    let Fitted { rows, losses, notes } = Fitted::new(&table, &workload, "").context(
+    let Fitted { rows, losses, notes } = Fitted::for_owner(&table, &workload).context(
         "the rows do not fit the model; use --schema to map their column names, values and units",
     )?;
     let lost: Vec<String> = losses.iter().map(ToString::to_string).collect();
     [table.notes(), &doubts, &notes, &lost].concat().iter().for_each(|n| warning!("{n}"));
+    let clipped = losses.iter().find(|loss| loss.column == schema.target && loss.clipped > 0);
+    let clipped = clipped.map(describe_clipped_target);
     let mut check = InputCheck::of_losses(losses);
     check.compare(&table, &model.schema()?.columns, &model.list_expected(), &own);
     let (column, missing) = (schema.target.clone(), rows.rows - rows.count());
@@ -141,6 +143,11 @@ pub(super) fn run(args: &EvaluateArgs) -> anyhow::Result<()> {
         noise: None,
     };
     let mut document = Value::Object(result.document(None)?);
+    if let Some(doubt) = clipped {
+        let mut doubts = document["doubts"].as_array().cloned().unwrap_or_default();
+        doubts.push(doubt.into());
+        document["doubts"] = doubts.into();
+    }
     if let Some(out) = &args.out {
         let place = write_result(out, result.job, document.to_string().as_bytes())
             .with_context(|| format!("cannot write {}", out.display()))?;

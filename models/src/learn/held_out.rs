@@ -76,12 +76,15 @@ pub struct Evaluation {
     /// Area under the ROC curve; for more than two classes the unweighted mean of one class against the
     /// rest. Counted from bins, it is off by less than 0.002, unless all scores are close together.
     pub auc: Option<f64>,
+    /// Share of the rows whose class is the likeliest. Private rules for more than two classes have it in place of the AUC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accuracy: Option<f64>,
     /// Mean log loss; a support vector machine has none.
     pub log_loss: Option<f64>,
     /// Root of the mean squared error, where the target is a number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rmse: Option<f64>,
-    /// The same without the few largest errors, which the noise of sealed trees hides. For a skewed target, it is far lower.
+    /// The same without the few largest errors, which the noise of sealed and private trees hides. For a skewed target, it is far lower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trimmed_rmse: Option<f64>,
     /// Area under the curve of precision over recall, for the second of two classes. Of a model that guesses it is the share
@@ -137,6 +140,7 @@ impl Evaluation {
             ("average precision", self.average_precision, 4),
             ("recall", self.recall, 4),
             ("AUC", self.auc, 4),
+            ("accuracy", self.accuracy, 4),
             ("log loss", self.log_loss, 4),
             ("root mean squared error", self.rmse, 6),
             ("root mean squared error, without the largest errors,", self.trimmed_rmse, 6),
@@ -169,7 +173,7 @@ impl Evaluation {
                 "the {rows} {noun}, or those of one class, are too few to compute metrics"
             ));
         }
-        if self.auc.is_none() && error.is_none() {
+        if [self.auc, self.accuracy, error] == [None; 3] {
             return Some(format!(
                 "one class has fewer than {LEAST_ROWS} of the {rows} {noun}, which is too few to compute further metrics"
             ));
@@ -305,7 +309,11 @@ impl Evaluation {
                 (sums, 2f64.powi(-LOSS_BITS.cast_signed()))
             }
             PayloadKind::Sealed { .. } if workload.find_uncharged_round() == Some(round) => {
-                let found = estimate_quality(workload.schema()?, &sum.body)?;
+                let found = estimate_quality(
+                    workload.schema()?,
+                    workload.real_target().copied(),
+                    &sum.body,
+                )?;
                 return Some(Self { round: round.saturating_sub(1), ..found });
             }
             PayloadKind::Sealed { open, .. } => {
@@ -386,6 +394,7 @@ impl Evaluation {
             rows,
             auc: (!areas.is_empty()).then(|| figure(auc)),
             log_loss: (!are_margins && rows >= LEAST_ROWS).then(|| figure(losses / rows as f64)),
+            accuracy: None,
             rmse: None,
             trimmed_rmse: None,
             average_precision: ranked.map(|only| figure(only.average_precision())),

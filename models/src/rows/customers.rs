@@ -82,6 +82,11 @@ impl Customers {
         numbers
     }
 
+    /// Returns a hash of all that decides which rows are bounded and held out together.
+    pub(super) fn hash(&self) -> u64 {
+        key(&[&quorate_protocols::wire::encode(&(&self.rows, &self.draws, &self.are_named))])
+    }
+
     /// Returns the rows of each customer.
     pub(crate) fn list_rows(&self) -> &[Vec<usize>] {
         &self.rows

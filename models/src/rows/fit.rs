@@ -30,7 +30,7 @@ use super::roles::numbers_equal_rows;
 use super::roles::{doubt_class_weights, find_date_column, find_newest, list_dates};
 use super::shards::{RowChoice, ShardTask, ShardedRows};
 use super::table_read::{ReadSummary, TableRead};
-use super::units::doubt_reaches;
+use super::units::{doubt_reaches, is_mostly_lost};
 use crate::error::LearnError;
 use crate::remark::{Remark, into_texts};
 use crate::table::Table;
@@ -57,6 +57,31 @@ impl Fitted {
         FittedBlocks::drawn(table, workload, party, clips_records(workload))?.join()
     }
 
+    /// As [`Fitted::new`], for work that only the owner sees. Nobody can probe the table then, so a fault may end it.
+    ///
+    /// # Errors
+    /// Also [`LearnError::Data`] for a weight beyond its bounds, and for a target that is mostly beyond its range.
+    #[doc(hidden)]
+    pub fn for_owner(table: &Table, workload: &Workload) -> Result<Self, LearnError> {
+        let mut fitted = FittedBlocks::drawn(table, workload, "", clips_records(workload))?;
+        if let Some(fault) = &fitted.bad_weight {
+            return Err(LearnError::Data(format!(
+                "{fault}. A trained model keeps its bounds, but you can divide all weights by one factor"
+            )));
+        }
+        let target = &workload.schema().ok_or(LearnError::State)?.target;
+        let clipped = fitted.losses.iter().find(|loss| loss.column == *target && loss.clipped > 0);
+        if let Some(loss) = clipped {
+            if is_mostly_lost(None, loss) {
+                return Err(LearnError::Data(format!(
+                    "{loss}. Correct the export, or declare its unit in your --schema file"
+                )));
+            }
+            fitted.notes.push(describe_clipped_target(loss));
+        }
+        fitted.join()
+    }
+
     /// As [`Fitted::new`], for a job that may add noise.
     ///
     /// # Errors
@@ -64,6 +89,16 @@ impl Fitted {
     pub fn of_job(table: &Table, job: &Manifest, party: &str) -> Result<Self, LearnError> {
         FittedBlocks::of_job(table, job, party)?.join()
     }
+}
+
+/// Says what the clipped values of a target do to its figures.
+#[doc(hidden)]
+#[must_use]
+pub fn describe_clipped_target(loss: &UnusableValues) -> String {
+    format!(
+        "the RMSE counts {} values of {} at the end of the model's range, so the true error is larger",
+        loss.clipped, loss.column
+    )
 }
 
 /// A [`Fitted`] whose rows are in blocks.
@@ -81,9 +116,17 @@ pub struct FittedBlocks {
     pub unknown_classes: (usize, usize),
     /// Why the weights or the dates do not fit the job, with the remedy.
     pub role_fault: Option<String>,
+    /// The first weight that is beyond its bounds.
+    bad_weight: Option<String>,
 }
 
 impl FittedBlocks {
+    /// Returns a hash of the rows' customers, or 0 if they have none.
+    #[must_use]
+    pub fn hash_customers(&self) -> u64 {
+        self.rows.customers.as_ref().map_or(0, Customers::hash)
+    }
+
     fn join(self) -> Result<Fitted, LearnError> {
         Ok(Fitted { rows: self.rows.gather(1)?, losses: self.losses, notes: self.notes })
     }
@@ -144,12 +187,22 @@ impl FittedBlocks {
         let TableRead { rows, summary, .. } = read;
         let (losses, unknown_classes) =
             (summary.list_losses(schema), (summary.unknown_classes, all));
-        let weight_fault = summary
-            .bad_weight
+        let bad_weight = summary.bad_weight;
+        let weight_fault = bad_weight
+            .as_ref()
             .map(|fault| format!("rows with a bad weight do not count. The first: {fault}"));
         let (notes, role_fault) = (into_texts(remarks.clone()), weight_fault.or(date_fault));
         let unread_column = summary.unread.into_iter().next();
-        Ok(Self { rows, losses, notes, remarks, unread_column, unknown_classes, role_fault })
+        Ok(Self {
+            rows,
+            losses,
+            notes,
+            remarks,
+            unread_column,
+            unknown_classes,
+            role_fault,
+            bad_weight,
+        })
     }
 }
 

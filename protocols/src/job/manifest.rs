@@ -201,9 +201,19 @@ impl Manifest {
     /// The charge of a round, if the job adds noise.
     #[must_use]
     pub fn charge(&self, round: u32) -> Option<Charge> {
-        let noise =
-            self.charged_noise().filter(|_| self.workload.find_uncharged_round() != Some(round));
+        let noise = self.charged_noise().filter(|_| self.workload.is_charged(round));
         noise.map(|noise| Charge { job: self.hash(), round, noise })
+    }
+
+    /// Returns what a party must have paid before it uploads in a round. A ledger takes each charge only once.
+    ///
+    /// # Security
+    /// The uncharged round costs a row as much as all earlier ones, which a new or restored store may have missed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn list_upload_charges(&self, round: u32) -> Vec<Charge> {
+        let first = if self.workload.is_charged(round) { round } else { 0 };
+        (first..=round).filter_map(|paid| self.charge(paid)).collect()
     }
 
     /// Returns the noise as budgets record it. They only tell Gaussian noise, which allows a tighter

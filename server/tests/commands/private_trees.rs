@@ -68,6 +68,24 @@ fn strict_banks_train_and_continue_private_trees_within_their_budget() {
 }
 
 #[test]
+fn a_restarted_bank_keeps_the_customers_that_have_split_its_rows() {
+    let mut world = start_with_default_policy();
+    let row = |row: usize| format!("c{},{},web,{}\n", row / 3, row, ["no", "yes"][row / 800]);
+    let rows = String::from_iter((0..1000).map(row));
+    world.write("bank-0.csv", &format!("card,amount,channel,fraud\n{rows}"));
+    let schema = std::fs::read_to_string(world.path("s.toml")).unwrap();
+    world.write("customers.toml", &format!("customer = \"card\"\n{schema}"));
+    let job = create(&world, &format!("{TRAIN} --validation-fraction 0.3"));
+    let join = |bank, schema| format!("party --config {bank}.toml --job {job} --schema {schema}");
+    for (bank, schema) in BANKS.into_iter().zip(["customers.toml", "s.toml", "s.toml"]) {
+        world.start(bank, &join(bank, schema));
+    }
+    BANKS.into_iter().for_each(|bank| world.ends(bank));
+    assert_says(&world.fail(&join("bank-0", "s.toml")), &["has already counted other rows"]);
+    world.run(&join("bank-0", "customers.toml"));
+}
+
+#[test]
 fn train_shows_what_the_noise_costs() {
     let world = Testbed::new(test_program());
     let row = |row: usize| format!("{},{}\n", row * 37 % 1000, u8::from(row * 37 % 1000 > 700));

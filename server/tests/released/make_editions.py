@@ -2,9 +2,11 @@
 
     python3 make_editions.py path/to/0.9.0/quorate editions
     python3 make_editions.py path/to/c04b42b/quorate first-edition   # no later release creates it
+    python3 make_editions.py path/to/quorate paired-rules
 
 For each edition, the folder `expected` has the job's result, a bank's model file, and that file's
 scores of `new.csv`. `editions` also has three running jobs, and a backup of each kind of service.
+`paired-rules` has edition 10 with each kind of target, and a running job.
 """
 
 import json
@@ -26,6 +28,7 @@ from make_history import (
     Deployment,
     kill_after_submission,
     pack,
+    write_columns,
     write_schema,
     write_vertical,
 )
@@ -35,8 +38,8 @@ PRIVATE_EDITIONS = (7, 9)
 TREES = "[boost]\ntrees = 8\ndepth = 2\nlearning_rate = 0.1\n"
 
 
-def train(fleet: Deployment, edition: int, job: str, flags: str = "") -> None:
-    title = f"edition-{edition}"
+def train(fleet: Deployment, edition: int, job: str, flags: str = "", suffix: str = "") -> None:
+    title = f"edition-{edition}{suffix}"
     fleet.create(title, job)
     fleet.complete(title, BANKS, "rows", f"{flags} --model {{name}}.json")
     fleet.expect_result(title)
@@ -106,8 +109,33 @@ def fill_first_edition(fleet: Deployment) -> None:
     train(fleet, 1, f"max_parties = 3\nquorum = 3\n{TREES}{write_schema('boost')}")
 
 
+def fill_paired_rules(fleet: Deployment) -> None:
+    write_new_rows(has_gaps=True)
+    rules = "[boost]\ntrees = 4\ndepth = 2\n"
+    number = (
+        'real = { offset = 0.0, scale_log2 = 0 }\n[boost.schema]\ntarget = "f"\nclasses = []\n'
+        f"{write_columns('abcde')}"
+    )
+    jobs = {
+        "": f"validation_fraction = 0.2\nmonotone = {{ a = 1 }}\n{rules}{write_schema('boost')}",
+        "-classes": rules + write_schema("boost").replace('"1"]', '"1", "2"]'),
+        "-number": rules + number,
+    }
+    privacy = "[privacy]\nepsilon = 1.0\n"
+    for suffix, job in jobs.items():
+        train(fleet, 10, f"{GENERAL}{job}{privacy}", suffix=suffix)
+    fleet.create("running", f"{GENERAL}{rules}{number}{privacy}")
+    fleet.begin("running", BANKS, "rows")
+    kill_after_submission(fleet, "running", 5)
+    fleet.kill("bank-1", "bank-2")
+
+
 def main(program: str, name: str) -> None:
-    fill = {"editions": fill_editions, "first-edition": fill_first_edition}[name]
+    fill = {
+        "editions": fill_editions,
+        "first-edition": fill_first_edition,
+        "paired-rules": fill_paired_rules,
+    }[name]
     fleet = Deployment(os.path.abspath(program), 24760, ["auth-1", "auth-2"])
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
         with fleet:

@@ -41,7 +41,7 @@ def _summary(title: str, lines: Iterable[str]) -> str:
 
 
 def _figures(found: Mapping[str, Any]) -> str:
-    names = ("average_precision", "recall", "auc", "log_loss", "rmse", "trimmed_rmse")
+    names = ("average_precision", "recall", "auc", "accuracy", "log_loss", "rmse", "trimmed_rmse")
     known = [f"{name} {found[name]:.4g}" for name in names if found.get(name) is not None]
     return ", ".join([f"{found['rows']} rows", *known])
 

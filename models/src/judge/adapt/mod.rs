@@ -574,7 +574,7 @@ fn fit_rows(
 ) -> Result<Dataset, LearnError> {
     let max_rows = spec.max_rows.max(table.rows() as u64);
     let workload = BoostSpec { max_rows, ..spec.clone() }.into();
-    let Fitted { rows, losses, notes } = Fitted::new(table, &workload, "")?;
+    let Fitted { rows, losses, notes } = Fitted::for_owner(table, &workload)?;
     // Trees lose nothing by a few missing or clipped numbers.
     let matters = |loss: &&UnusableValues| {
         is_mostly_lost(Some(&spec.schema), loss)

@@ -284,21 +284,25 @@ fn round_gaps(missing: usize, table: TableFigures) -> f64 {
 /// a positive class without any counts as complete.
 pub(super) fn bound_weights(cells: &KeptCells, classes: &[String]) -> Option<WeightBounds> {
     let index = LevelIndex::new(classes);
-    let (mut of_others, mut of_positive) = (Vec::new(), Vec::new());
+    let mut by_class = std::collections::BTreeMap::<_, Vec<u16>>::new();
     for cell in cells.0.keys() {
         let SchemaCell::Weight(label, weight) = cell else { continue };
-        match index.find(Cell::Text(label)) {
-            Some(1) if classes.len() == 2 => of_positive.push(*weight),
-            _ => of_others.push(*weight),
-        }
+        let class = index.find(Cell::Text(label));
+        let class = class.filter(|class| classes.len() != 2 || *class == 1);
+        by_class.entry(class).or_default().push(*weight);
     }
+    let of_positive = if classes.len() == 2 { by_class.remove(&Some(1)) } else { None };
     let bound = |weights: &[u16]| {
         let largest = *weights.iter().max()?;
         let is_constant = weights.iter().all(|weight| *weight == largest);
         let margin = if is_constant { 1.0 } else { 2f64.powi(RANGE_MARGIN.into()) };
         Some((f64::from(largest) * margin).min(WeightBounds::MOST))
     };
-    let other = bound(&of_others)?;
-    let positive = if classes.len() == 2 { bound(&of_positive).unwrap_or(1.0) } else { other };
+    let other = by_class.values().filter_map(|weights| bound(weights)).reduce(f64::max)?;
+    let positive = if classes.len() == 2 {
+        bound(&of_positive.unwrap_or_default()).unwrap_or(1.0)
+    } else {
+        other
+    };
     Some(WeightBounds::new(other.max(positive), (positive < other).then_some(positive)))
 }

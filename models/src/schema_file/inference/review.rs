@@ -92,9 +92,14 @@ fn doubt_classes(table: &Table, noisy: &NoisySchema) -> Vec<Remark> {
     let mut doubts = Vec::from_iter(describe_unlabelled(table, target, unlabelled));
     let unlisted = count_unlisted(table, position, &LevelIndex::new(&file.classes));
     if unlisted > 0 && !file.classes.is_empty() {
+        let remedy = match file.classes.len() {
+            ..=2 => "Name it with --positive, or add it to `classes`",
+            _ => {
+                "Add it to `classes` in a file from `quorate schema infer`, and pass that with --schema"
+            }
+        };
         doubts.push(Remark::warning(format!(
-            "{unlisted} rows have a class of {target} that the file does not list, because a class needs about {} rows. Name \
-             it with --positive, or add it to `classes`",
+            "{unlisted} rows have a class of {target} that the file does not list, because a class needs about {} rows. {remedy}",
             noisy.least_rows
         )));
     }

@@ -245,7 +245,7 @@ impl<'a> JobAudit<'a> {
 
     /// Returns whether a round costs anything, if the job has noise.
     pub(super) fn is_charged(&self, round: u32) -> bool {
-        self.manifest.as_ref().and_then(|own| own.workload.find_uncharged_round()) != Some(round)
+        self.manifest.as_ref().is_none_or(|manifest| manifest.workload.is_charged(round))
     }
 
     pub(super) fn check(

@@ -682,11 +682,11 @@ impl Summed for BoostSpec {
             TreeKind::Private => format!(
                 "{trees} private trees, and counts of each numeric column and of {}. All of these carry the servers' \
                  noise, so the job's epsilon bounds what they reveal about a row, whatever the other parties upload",
-                match self.real {
-                    Some(_) => "the target",
-                    None if self.opens_validation() =>
-                        "each class, also of the validation rows by their scores",
-                    None => "each class",
+                match (self.real, self.opens_validation()) {
+                    (Some(_), true) => "the target, also of the validation rows by their errors",
+                    (Some(_), false) => "the target",
+                    (None, true) => "each class, also of the validation rows by their scores",
+                    (None, false) => "each class",
                 }
             ),
         }

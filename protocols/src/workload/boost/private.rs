@@ -36,7 +36,7 @@ pub enum PrivateStep {
     Splits(u32),
     /// The weights of the negative and the positive rows in each leaf.
     Leaves,
-    /// The validation rows of both classes by their scores.
+    /// The validation rows by their scores or errors.
     Validation,
 }
 
@@ -63,13 +63,13 @@ impl BoostSpec {
         let weight = self.schema.find_weight();
         let needs_paired_rules = self.schema.classes.len() != 2
             || weight.is_some_and(|(_, bounds)| bounds.max_positive.is_none())
+            || !self.class_weights.is_empty()
             || self.is_monotone();
         let obstacles = [
             (needs_paired_rules && !self.has_paired_rules(), "remove edition"),
             // One row could move the date, and so decide whether other rows count.
             (self.validates_by_date(), "remove validation_date"),
             (self.patience > 0, "remove early stopping"),
-            (!self.class_weights.is_empty(), "remove class_weights"),
             (self.row_share < 1.0, "remove subsample"),
             (!self.sketch, "remove sketch = false"),
             (!self.has_rules() && self.depth > MOST_DEPTH, "lower depth to 7"),
@@ -80,12 +80,12 @@ impl BoostSpec {
 
     /// Returns the log-odds that the weights of the classes add to every score of private trees.
     ///
-    /// The bounds of the weight column stand for the weights. The trees grow without them, so a row
+    /// These are `class_weights` and the bounds of the weight column. The trees grow without them, so a row
     /// still adds at most 1.
     #[doc(hidden)]
     #[must_use]
     pub fn find_sampling_shift(&self) -> f64 {
-        libm::log(self.schema.most_weight_of(1) / self.schema.most_weight_of(0))
+        libm::log(self.schema.most_weight_of(1) / self.schema.most_weight_of(0)) + self.shift(1)
     }
 
     /// Returns what a round of private trees opens. Of rules, it describes only the oldest that grows.

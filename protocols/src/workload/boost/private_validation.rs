@@ -1,4 +1,4 @@
-//! Implements the last round of private rules with validation rows, which counts both classes by score.
+//! Implements the last round of private rules with validation rows, which counts them by their scores or errors.
 //!
 //! # Security
 //! A validation row enters no other round. So this round has the noise with which it costs that row what all earlier
@@ -34,5 +34,10 @@ impl Workload {
             }
             _ => None,
         }
+    }
+
+    /// Returns whether a round costs anything, if the job has noise.
+    pub(crate) fn is_charged(&self, round: u32) -> bool {
+        self.find_uncharged_round() != Some(round)
     }
 }

@@ -134,12 +134,11 @@ impl BoostSpec {
         (BoostStep::Level(round - self.first_round(oldest)), oldest)
     }
 
-    /// Returns whether a job counts its validation rows. Private trees do that only for two classes, from edition 10 on.
+    /// Returns whether a job counts its validation rows. Private trees do that only from edition 10 on.
     #[doc(hidden)]
     #[must_use]
     pub const fn opens_validation(&self) -> bool {
-        let has_table = self.has_paired_rules() && self.schema.classes.len() == 2;
-        self.held_out_permille > 0 && (has_table || !self.is_private())
+        self.held_out_permille > 0 && (self.has_paired_rules() || !self.is_private())
     }
 
     /// Returns whether a round counts the validation rows: before the first tree, and whenever another tree is complete.

@@ -19,6 +19,9 @@ use crate::test_program;
 const KINDS: [(&str, u8); 5] = [("Begin", 3), ("Deal", 4), ("Step", 0), ("Check", 5), ("Open", 1)];
 const SERVERS: [&str; 3] = ["agg", "auth-1", "auth-2"];
 const BANKS: [&str; 3] = ["north", "south", "west"];
+const TWO_CLASSES: &str = "--target good --ignore fold";
+const FIVE_CLASSES: &str = "--target fold";
+const NUMBER: &str = "--target re03 --numeric --ignore fold";
 
 /// A request of a search, whether it was answered, and where the test says whether it passes.
 type Sighting = (&'static str, bool, Sender<bool>);
@@ -90,14 +93,12 @@ fn relay_answers((client, server, waiting, test): &Connection) -> io::Result<()>
     Ok(())
 }
 
-fn start_training(world: &mut Testbed, authorities: &[String; 2], flags: &str) {
+fn start_training(world: &mut Testbed, authorities: &[String; 2], target: &str, flags: &str) {
     let text = include_str!("../../../../data/ionosphere.csv");
     let (header, rows) = text.split_once('\n').unwrap();
     world.write("all.csv", text);
-    world.write(
-        "schema.toml",
-        &world.run("schema infer --exact all.csv --target good --ignore id --ignore fold"),
-    );
+    let schema = world.run(&format!("schema infer --exact all.csv --ignore id {target}"));
+    world.write("schema.toml", &schema);
     let job =
         world.run(&format!("job create --train schema.toml --parties 3 {flags}")).trim().to_owned();
     for (place, bank) in BANKS.into_iter().enumerate() {
@@ -144,7 +145,7 @@ fn early_stopping_compares_losses_with_noise() {
     world.aggregator_url = Some(world.aggregator("agg", &urls).serve());
     // These trees are too weak to lower an exact loss. Noise favours one of 24 later bundles, except once in a million runs.
     let flags = "--sealed --rounds 100 --depth 1 --learning-rate 0.00001 --early-stopping 100";
-    start_training(&mut world, &authorities, flags);
+    start_training(&mut world, &authorities, TWO_CLASSES, flags);
     let model = finish_training(&mut world);
     let Workload::Boost(spec) = &model.workload else { unreachable!() };
     assert!(model.state.boost().unwrap().chosen(spec).len() > 4);
@@ -152,16 +153,32 @@ fn early_stopping_compares_losses_with_noise() {
 
 #[test]
 fn sealed_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
-    train_through_crashes("--sealed --rounds 16 --monotone re02=1,re03=-1", 16, Victims::InTurn);
+    train_through_crashes(
+        TWO_CLASSES,
+        "--sealed --rounds 16 --monotone re02=1,re03=-1",
+        16,
+        Victims::InTurn,
+    );
 }
 
 #[test]
 fn private_trees_are_those_in_the_clear_after_a_kill_at_each_step() {
     train_through_crashes(
+        TWO_CLASSES,
         "--epsilon 4 --rounds 28 --depth 3 --monotone re02=1 --validation-fraction 0.2",
         28,
         Victims::InTurn,
     );
+}
+
+#[test]
+fn private_trees_are_those_in_the_clear_after_kills_with_more_classes() {
+    train_through_crashes(FIVE_CLASSES, "--epsilon 4 --rounds 6 --depth 3", 30, Victims::InTurn);
+}
+
+#[test]
+fn private_trees_are_those_in_the_clear_after_kills_with_a_number() {
+    train_through_crashes(NUMBER, "--epsilon 4 --rounds 28 --depth 3", 28, Victims::InTurn);
 }
 
 mod long {
@@ -169,12 +186,17 @@ mod long {
 
     #[test]
     fn sealed_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
-        train_through_crashes("--sealed --rounds 32 --monotone re02=1,re03=-1", 32, Victims::All);
+        train_through_crashes(
+            TWO_CLASSES,
+            "--sealed --rounds 32 --monotone re02=1,re03=-1",
+            32,
+            Victims::All,
+        );
     }
 
     #[test]
     fn private_trees_are_those_in_the_clear_whichever_server_is_killed_at_whichever_step() {
-        train_through_crashes("--epsilon 4 --rounds 56 --depth 3", 56, Victims::All);
+        train_through_crashes(TWO_CLASSES, "--epsilon 4 --rounds 56 --depth 3", 56, Victims::All);
     }
 }
 
@@ -185,7 +207,7 @@ enum Victims {
     All,
 }
 
-fn train_through_crashes(flags: &str, count: usize, victims: Victims) {
+fn train_through_crashes(target: &str, flags: &str, count: usize, victims: Victims) {
     let mut world = Testbed::with_secret_noise(test_program());
     let (test, sightings) = channel();
     let authorities = ["auth-1", "auth-2"].map(|name| world.authority(name).serve());
@@ -193,7 +215,7 @@ fn train_through_crashes(flags: &str, count: usize, victims: Victims) {
     let proxies = proxies.each_ref().map(String::as_str);
     let aggregator = world.aggregator("agg", &proxies).serve();
     world.aggregator_url = Some(aggregator.clone());
-    start_training(&mut world, &authorities, flags);
+    start_training(&mut world, &authorities, target, flags);
 
     let steps = KINDS.into_iter().flat_map(|(kind, _)| [(kind, false), (kind, true)]);
     for (turn, (kind, is_answered)) in steps.enumerate() {
@@ -229,7 +251,7 @@ fn train_through_crashes(flags: &str, count: usize, victims: Victims) {
     let trees = &model.state.boost().unwrap().trees;
     assert_eq!(trees.len(), count);
     // With so few cases, every second private rule stays empty.
-    let step = if model.workload.has_private_trees() { 2 } else { 1 };
+    let step = if model.workload.has_private_trees() && target == TWO_CLASSES { 2 } else { 1 };
     assert!(trees.iter().step_by(step).all(|tree| tree.nodes.len() > 1));
     let searcher = world.authority("auth-1").serve();
     let facts = crate::fetch(&searcher, "GET", "/v1/facts?after=0", "").unwrap();

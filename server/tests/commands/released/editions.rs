@@ -29,9 +29,9 @@ fn fetch_manifest(world: &StoredDeployment, title: &str) -> Manifest {
     runtime.block_on(service.packed::<JobPackage>(&path)).unwrap().manifest
 }
 
-fn check_edition(world: &StoredDeployment, edition: u8, party_flags: &str) {
+fn check_edition(world: &StoredDeployment, edition: u8, suffix: &str, party_flags: &str) {
     let testbed = &world.testbed;
-    let title = format!("edition-{edition}");
+    let title = format!("edition-{edition}{suffix}");
     let job = &world.jobs[&title];
     world.assert_as_released(&title, &world.fetch_result(&title));
 
@@ -76,7 +76,7 @@ fn the_first_edition_keeps_its_result_model_and_scores() {
         }
         world.testbed.write(file, &model.to_string());
     }
-    check_edition(&world, 1, "");
+    check_edition(&world, 1, "", "");
     // The job is older than the verifiable log, which can therefore neither prove nor refute it.
     let verified = world.testbed.attempt(&prepare_verification(&world, 1, "bank-1"));
     assert_eq!(verified.status.code(), Some(2), "{verified:?}");
@@ -86,10 +86,21 @@ fn the_first_edition_keeps_its_result_model_and_scores() {
 fn every_later_edition_keeps_its_result_model_and_scores() {
     let world = start("editions");
     for edition in 2..=9 {
-        check_edition(&world, edition, &format!("--data-set rows-{edition}"));
+        check_edition(&world, edition, "", &format!("--data-set rows-{edition}"));
         let report = world.ask(&prepare_verification(&world, edition, "bank-2"));
         assert_eq!(report["findings"], json!([]), "edition {edition}");
     }
+}
+
+#[test]
+fn paired_rules_keep_their_models_for_every_target_and_go_on() {
+    let mut world = start("paired-rules");
+    for suffix in ["", "-classes", "-number"] {
+        check_edition(&world, 10, suffix, "");
+    }
+    let report = world.ask(&prepare_verification(&world, 10, "bank-2"));
+    assert_eq!(report["findings"], json!([]));
+    world.finish("running", BANKS, "rows", "");
 }
 
 #[test]

@@ -26,6 +26,7 @@ use super::super::plan::{NodeRequest, list_values};
 use super::super::{SCORE_UNIT, find_bins, missing_place};
 use super::{Booster, count_blocks, to_len};
 use crate::cores::on_all_cores;
+use crate::learn::private_validation::find_word;
 use crate::rows::blocks::BlockSource;
 use crate::rows::customers::{Customers, RowScore};
 use crate::rows::data::{real_value, weigh_once};
@@ -224,7 +225,7 @@ impl Booster {
         })
     }
 
-    /// Counts the validation rows of each class by their scores, with one row of each customer.
+    /// Counts the validation rows by their scores or errors, with one row of each customer.
     fn count_validation_cells(
         &mut self,
         spec: &BoostSpec,
@@ -239,10 +240,9 @@ impl Booster {
         let mut words = vec![0; 2 * VALIDATION_CELLS];
         for block in &self.validation {
             let weights = list_row_weights(spec, &block.labels, block.weigh_labels());
-            let rows = block.labels.iter().zip(&block.scores).zip(weights).zip(&mut counts);
-            for (((label, score), weight), counts) in rows {
-                let first = VALIDATION_CELLS * usize::from(*label == 1);
-                words[first + boost.find_validation_cell(*score)] +=
+            let rows = weigh_once(&block.labels).zip(block.scores.chunks_exact(spec.outputs()));
+            for ((((label, _), scores), weight), counts) in rows.zip(weights).zip(&mut counts) {
+                words[find_word(spec, boost, scores, label)] +=
                     to_units(weight) * i64::from(counts);
             }
         }

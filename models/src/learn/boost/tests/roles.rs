@@ -48,6 +48,22 @@ fn read(spec: &BoostSpec, rows: &str) -> Dataset {
     crate::internal::read_all_rows(&parse(rows), &Workload::Boost(spec.clone())).unwrap()
 }
 
+#[test]
+fn an_owners_own_work_stops_at_a_weight_or_a_target_beyond_the_model() {
+    let real = quorate_protocols::workload::RealTarget { offset: 0.0, scale_log2: 0 };
+    let mut spec = super::blurred::make_trees(1, Some(real));
+    spec.schema.add_role("w", ColumnRole::Weight(WeightBounds::new(4.0, None)));
+    let fit = |rows: &str| {
+        let table = Table::parse(format!("x0,w,y\n0.1,1,0.5\n0.2,4,0.5\n{rows}").as_bytes());
+        let fitted = crate::rows::fit::Fitted::for_owner(&table.unwrap(), &spec.clone().into());
+        fitted.map(|fitted| fitted.notes.concat()).map_err(|error| error.to_string())
+    };
+    assert!(!fit("").unwrap().contains("RMSE"));
+    assert!(fit("0.3,5,0.5\n").unwrap_err().contains("is above the largest weight 4"));
+    assert!(fit("0.3,1,50\n").unwrap().contains("the RMSE counts 1 values of y at the end"));
+    assert!(fit(&"0.3,1,50\n".repeat(3)).unwrap_err().contains("3 of 5 values are beyond"));
+}
+
 fn find_role_fault(table: &Table, workload: &Workload) -> Option<String> {
     let job = crate::sample_jobs::exact(workload.clone());
     FittedBlocks::of_job(table, &job, "p").unwrap().role_fault

@@ -90,6 +90,32 @@ fn a_row_counts_as_its_weight() {
 }
 
 #[test]
+fn class_weights_only_shift_the_initial_scores() {
+    let [three_classes, _, two_classes] = make_other_targets(2);
+    for plain in [two_classes, three_classes] {
+        let plain = BoostSpec { trees: 6, ..plain };
+        let classes = plain.schema.classes.len();
+        let class_weights = [1.0, 8.0, 2.0][..classes].to_vec();
+        let weighted = BoostSpec { class_weights, ..plain.clone() };
+        let data = make_rows(12_000, 2, |row| {
+            u32::from(row[0] > 0.6) + u32::from(classes > 2 && row[1] > 0.7)
+        });
+        let [expected, found] = [plain, weighted].map(|spec| {
+            let state = crate::learn::plaintext_reference::alone(
+                &spec.clone().into(),
+                &DEFAULT_CODE,
+                &data,
+            );
+            predict(&spec, &state.unwrap(), &data).concat()
+        });
+        // The candidates depend on the initial score of two classes, so a few rows fall on other sides.
+        let gaps = expected.iter().zip(found).map(|(a, b)| (a - b).abs());
+        let gap = gaps.sum::<f64>() / expected.len() as f64;
+        assert!(gap < 0.01, "{classes} classes: {gap}");
+    }
+}
+
+#[test]
 fn with_few_cases_every_second_rule_stays_empty() {
     let spec = BoostSpec { trees: 10, ..make_trees(1, None).with_rule_defaults() };
     for (rows, grown) in [(1000, [true, false]), (20_000, [true, true])] {
@@ -97,6 +123,52 @@ fn with_few_cases_every_second_rule_stays_empty() {
         let rules = trees(&state).unwrap().trees.iter();
         assert_eq!(Vec::from_iter(rules.map(|rule| rule.nodes.len() > 1)), grown.repeat(5));
     }
+}
+
+/// Returns the joint figures of a training with validation rows, these rows, and their predictions.
+fn validate(plain: BoostSpec, data: &Dataset) -> (Evaluation, Dataset, Vec<Vec<f64>>) {
+    let spec = BoostSpec { trees: 12, held_out_permille: 250, ..plain };
+    let held_out = split(&spec, data).unwrap().1;
+    let job = PrivateJob::new(spec.clone(), 4.0, 1.0);
+    let mut estimate = None;
+    let state = job.train(data, |state| {
+        let round = trees(state).unwrap().round;
+        if spec.find_private_step(round) == PrivateStep::Validation {
+            let words = job.upload(state, data);
+            assert_eq!(words.iter().sum::<i64>(), 4096 * i64::try_from(held_out.rows).unwrap());
+            let sum = job.open((0, round), state, words);
+            estimate = Evaluation::of_sum(&job.manifest.workload, &DEFAULT_CODE, round, &sum);
+        }
+    });
+    let predictions = predict(&spec, &state, &held_out);
+    (estimate.unwrap(), held_out, predictions)
+}
+
+#[test]
+fn the_validation_of_more_classes_gives_accuracy_and_log_loss() {
+    let [spec, ..] = make_other_targets(2);
+    let classify =
+        |row: &[f64]| u32::from(row[0] > 0.5) * (1 + u32::from((997.0 * row[1]).fract() < 0.3));
+    let (estimate, rows, chances) = validate(spec.clone(), &make_rows(16_000, 2, classify));
+    let pairs = || chances.iter().zip(&rows.labels).map(|(all, label)| (all, all[*label as usize]));
+    let right = pairs().filter(|(all, chance)| all.iter().all(|other| other <= chance)).count();
+    let loss = pairs().map(|(_, chance)| -chance.ln()).sum::<f64>() / rows.rows as f64;
+    assert!((estimate.accuracy.unwrap() - right as f64 / rows.rows as f64).abs() < 0.01);
+    assert!((estimate.log_loss.unwrap() - loss).abs() < 0.04, "{loss} {estimate:?}");
+    assert_eq!(estimate.doubt(), None);
+    let (few, ..) = validate(spec, &make_rows(1000, 2, classify));
+    assert_eq!((few.accuracy, few.log_loss), (None, None));
+}
+
+#[test]
+fn the_validation_of_a_number_gives_its_trimmed_error() {
+    let [_, spec, _] = make_other_targets(2);
+    let find_value = |row: &[f64]| 0.1 * row[0] + 0.05 * (997.0 * row[1]).fract();
+    let data = make_rows(16_000, 2, |row| real_label(find_value(row)));
+    let (estimate, rows, guesses) = validate(spec, &data);
+    let errors = rows.numeric.chunks(2).zip(guesses).map(|(row, guess)| find_value(row) - guess[0]);
+    let rmse = (errors.map(|error| error * error).sum::<f64>() / rows.rows as f64).sqrt();
+    assert!((estimate.trimmed_rmse.unwrap() / rmse - 1.0).abs() < 0.05, "{rmse} {estimate:?}");
 }
 
 #[test]
@@ -133,6 +205,13 @@ fn the_validation_rows_enter_only_the_last_round_and_give_their_figures() {
     );
     assert!(estimates[0].rows.abs_diff(held_out.rows as u64) < 50);
     assert_eq!((estimates[1].average_precision, estimates[1].auc), (None, None));
+
+    // A store that has missed the earlier rounds pays for them now.
+    let list_paid = |round| {
+        Vec::from_iter(job.manifest.list_upload_charges(round).iter().map(|charge| charge.round))
+    };
+    assert_eq!(list_paid(5), [5]);
+    assert_eq!(list_paid(spec.growing_rounds()), Vec::from_iter(0..spec.growing_rounds()));
 
     // A continued job has fewer rounds of its own, and so more noise.
     let last = spec.growing_rounds();

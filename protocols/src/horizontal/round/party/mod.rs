@@ -688,7 +688,7 @@ impl PartyJob {
             PartyPhase::Sealing(Sealing { task: task.clone(), nonce: fresh_nonce(cx), plaintext });
         // The noise of this round is drawn and stored with the plaintext: from here on it counts.
         let mut outputs: Vec<PartyOutput> =
-            self.manifest.charge(round).map(Output::Charge).into_iter().collect();
+            self.manifest.list_upload_charges(round).into_iter().map(Output::Charge).collect();
         outputs.extend(self.requests());
         Ok(outputs)
     }

@@ -29,9 +29,9 @@ pub const SCORE_LENGTH: u32 = 4000;
 
 /// The rules of all classes together.
 const DEFAULT_RULES: u32 = 90;
-/// What a first search claims of a row. Each condition that the row meets doubles a claim.
+/// The claim of a first search on a row. Each condition that the row meets doubles a claim.
 const SEARCH_CLAIM: u64 = 10;
-/// What an opening rule claims of a row that fails its first condition.
+/// The claim of an opening rule on a row that fails its first condition.
 const LEAF_CLAIM: u64 = 6;
 
 impl BoostSpec {
@@ -219,9 +219,9 @@ impl Boost {
             self.append_winner(search, *word).ok_or(ModelError::NotASum)?;
         }
         for track in &tracks {
-            let own = sums.split_off(..track.leaf_words).ok_or(ModelError::NotASum)?;
+            let leaves = sums.split_off(..track.leaf_words).ok_or(ModelError::NotASum)?;
             let Some(rule) = track.opening else { continue };
-            self.fill_rule(spec, rule, own, deviation).ok_or(ModelError::NotASum)?;
+            self.fill_rule(spec, rule, leaves, deviation).ok_or(ModelError::NotASum)?;
         }
         let oldest = spec.list_growing_rules(self.round).start;
         self.open.retain(|(tree, _)| *tree >= oldest);

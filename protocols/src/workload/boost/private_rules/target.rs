@@ -45,7 +45,8 @@ const PAIRED: RuleConstants =
 pub enum RuleTarget {
     /// The row's weight, with the sign of its class. Both classes weigh 1 at the score `balance`.
     TwoClasses { balance: i64 },
-    /// The same for each class against the others. `starts` are the initial scores that no complete rule holds yet.
+    /// The same for each class against the others. `starts` are the initial scores that no complete rule holds yet,
+    /// less the shifts of the class weights.
     Classes { starts: Vec<i64> },
     /// The error over the target's `deviation`, in units of its range.
     Number { deviation: f64 },
@@ -142,7 +143,7 @@ impl<'a> RuleTerms<'a> {
     /// Returns the initial score that a rule's leaves hold. A model has one `base`, so each class's first rule takes its own.
     fn find_start(&self, rule: usize) -> f64 {
         let TargetFacts::Classes(starts) = &self.facts else { return 0.0 };
-        starts.get(rule).copied().unwrap_or(0.0)
+        starts.get(rule).map_or(0.0, |start| start + self.spec.shift(rule))
     }
 
     /// Returns the target of a round in which so many rules are `complete`.
@@ -155,8 +156,10 @@ impl<'a> RuleTerms<'a> {
                 RuleTarget::TwoClasses { balance }
             }
             TargetFacts::Classes(_) => {
-                let find_start =
-                    |class| if class < complete { 0 } else { round_leaf(self.find_start(class)) };
+                let find_start = |class| {
+                    let lacking = if class < complete { 0.0 } else { self.find_start(class) };
+                    round_leaf(lacking - self.spec.shift(class))
+                };
                 RuleTarget::Classes { starts: (0..self.spec.outputs()).map(find_start).collect() }
             }
             TargetFacts::Number(deviation) => RuleTarget::Number { deviation },
