@@ -21,7 +21,7 @@ const SERVERS: [&str; 3] = ["agg", "auth-1", "auth-2"];
 const BANKS: [&str; 3] = ["north", "south", "west"];
 const TWO_CLASSES: &str = "--target good --ignore fold";
 const FIVE_CLASSES: &str = "--target fold";
-const NUMBER: &str = "--target re03 --numeric --ignore fold";
+const NUMBER: &str = "--target re03 --numeric re03 --ignore fold";
 
 /// A request of a search, whether it was answered, and where the test says whether it passes.
 type Sighting = (&'static str, bool, Sender<bool>);
