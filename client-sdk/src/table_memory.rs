@@ -28,7 +28,6 @@ use quorate_protocols::job::Manifest;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::submission::SubmitExtension;
 use quorate_protocols::wire::{Name, decode_own, encode};
-use quorate_protocols::workload::Workload;
 use serde::{Deserialize, Serialize};
 
 use crate::accountant::{Accountant, BudgetError};
@@ -237,7 +236,7 @@ impl TableMemory {
     /// unusable than its owner wants. Stores nothing of it. Blocks, so it belongs on a thread that may.
     ///
     /// # Security
-    /// The mark of paired rules covers the hash of the `customers`. With other customers, a restarted party would count training
+    /// The mark covers the hash of the `customers`. With other customers, a restarted party would count training
     /// rows in the validation.
     ///
     /// # Errors
@@ -249,8 +248,6 @@ impl TableMemory {
         job: &Manifest,
         is_lost: bool,
     ) -> anyhow::Result<ExaminedTable> {
-        let is_paired =
-            matches!(job.workload.whole(), Workload::Boost(spec) if spec.has_paired_rules());
         let others = self.charge_window(table, job)?;
         let months = others.list_all(&self.data_set);
         let is_paid = job.privacy.noise().is_some() || job.is_sealed();
@@ -280,7 +277,7 @@ impl TableMemory {
             let order = depends_on_order(workload).then(|| own.order());
             let mut mark = JobMark {
                 data_set: self.data_set.clone(),
-                rows: order.unwrap_or(own.mark()) ^ if is_paired { customers } else { 0 },
+                rows: order.unwrap_or(own.mark()) ^ customers,
                 is_lost,
                 is_empty: is_lost,
                 needs_consent: false,

@@ -466,7 +466,7 @@ impl CsvTrainer {
             }
             let doubts = if has_noise { doubts(&table, workload) } else { Vec::new() };
             let fitted = FittedBlocks::of_job(&table, job, self.party.as_str())?;
-            let customers = fitted.hash_customers();
+            let customers = fitted.hash_customers(workload);
             let notes = table.notes().iter().chain(&units).chain(&doubts).map(Remark::warning);
             let mut remarks: Vec<Remark> = notes.chain(fitted.remarks).collect();
             (self.losses, self.unread_column) = (fitted.losses, fitted.unread_column);

@@ -121,10 +121,12 @@ pub struct FittedBlocks {
 }
 
 impl FittedBlocks {
-    /// Returns a hash of the rows' customers, or 0 if they have none.
+    /// Returns a hash of the rows' customers, or 0 if they have none. The stored marks of earlier editions lack it, so they get 0 too.
     #[must_use]
-    pub fn hash_customers(&self) -> u64 {
-        self.rows.customers.as_ref().map_or(0, Customers::hash)
+    pub fn hash_customers(&self, workload: &Workload) -> u64 {
+        let is_paired =
+            matches!(workload.whole(), Workload::Boost(spec) if spec.has_paired_rules());
+        self.rows.customers.as_ref().filter(|_| is_paired).map_or(0, Customers::hash)
     }
 
     fn join(self) -> Result<Fitted, LearnError> {
