@@ -45,13 +45,16 @@ def predict_privately(program: Path, task: Task, is_number: bool) -> np.ndarray:
         scores = pd.read_csv(io.BytesIO(subprocess.check_output(line, cwd=folder)))
     if is_number:
         return np.asarray(scores.iloc[:, -1])
-    return np.asarray(scores[task.later[task.target].unique()].idxmax(axis=1))
+    classes = task.later[task.target].unique()
+    chances = scores[[str(name) for name in classes]].to_numpy()
+    return np.asarray(classes[chances.argmax(axis=1)])
 
 
 def predict_plainly(rows: pd.DataFrame, task: Task, is_number: bool) -> np.ndarray:
     """Returns the same of XGBoost, which has trained on some `rows`."""
-    inputs = rows.drop(columns=task.target)
-    later = task.later.drop(columns=task.target)
+    both = pd.get_dummies(pd.concat([rows, task.later]).drop(columns=task.target))
+    inputs = both.iloc[: len(rows)]
+    later = both.iloc[len(rows) :]
     settings = {"n_estimators": 100, "learning_rate": 0.1, "n_jobs": 1}
     if is_number:
         regressor = xgboost.XGBRegressor(**settings).fit(inputs, rows[task.target])
