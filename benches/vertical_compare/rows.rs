@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use quorate_client::learn::data::{Hints, Table, infer_schema};
-use quorate_client::vertical::block;
+use quorate_models::vertical::block;
 use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use clap::Args;
 use quorate_authority::encrypted;
 use quorate_client::api::NewBackup;
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_runtime::clock::{now_ms, os_rng};
 use quorate_runtime::invitations::ServiceKind;
 use quorate_service::access::BackupApproval;

@@ -154,7 +154,7 @@ fn card(model: &ModelDocument, limit: Option<RowLimit>) -> anyhow::Result<String
             writeln!(out)?;
         }
     }
-    let importance = quorate_client::plots::list_gains(model)?;
+    let importance = model.list_gains()?;
     if is_sealed {
         let why = "Sealed trees store no gains. `quorate model evaluate` ranks the columns on a party's own rows.";
         writeln!(out, "## Feature importance\n\n{why}\n")?;

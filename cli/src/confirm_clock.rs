@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::text::Clean;
 use quorate_runtime::clock::now_ms;
 use quorate_service::retention::{self, ErasurePreview, ExpiredJob};

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use clap::{Args, Subcommand};
 use quorate_client::internal::{InventedTable, invent_tables};
-use quorate_client::payments::generate::{self, PaymentsSpec};
 use quorate_client::result_file::replace_file;
+use quorate_models::payments::generate::{self, PaymentsSpec};
 use quorate_service::say;
 use serde_json::json;
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use quorate_client::payments::civil::{format_time, parse_time};
+use quorate_models::payments::civil::{format_time, parse_time};
 use quorate_protocols::text::Clean;
 use quorate_runtime::service::Service;
 use quorate_runtime::store::{AuditEntry, AuditRecord, folder};

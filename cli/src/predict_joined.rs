@@ -9,7 +9,7 @@ use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::party::DataSource;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, Table, TableOrigin, spreadsheet_text};
-use quorate_client::vertical::part::outputs;
+use quorate_models::vertical::part::outputs;
 use quorate_service::warning;
 
 use super::unusable::UnusableLimits;

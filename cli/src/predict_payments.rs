@@ -10,11 +10,11 @@ use quorate_client::internal::{
     count_unscored,
 };
 use quorate_client::learn::threshold::AlertChoice;
-use quorate_client::payments::PaymentsError;
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::record::NETWORK_COLUMNS;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_models::payments::PaymentsError;
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::record::NETWORK_COLUMNS;
 use quorate_protocols::pv4fad::QueryAnswer;
 use quorate_protocols::wire::Name;
 use quorate_service::warning;

@@ -7,7 +7,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Args, Subcommand};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{Checkup, ListedToken, NewToken, TokenDetails, TokenRequest, TokenRole};
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::text::Clean;
 use quorate_protocols::wire::Name;

@@ -37,26 +37,26 @@ pub use quorate_models::internal::{
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 
-pub use crate::decision::{
+pub use crate::finding::TableFinding;
+pub use crate::input::data::JobInput;
+pub use crate::input::own_checks::{TableFault, find_table_fault, read_table};
+pub use crate::input::table_check::check_month_table;
+pub use crate::input::trainer::expect_header;
+pub use crate::input::worse_model::{SavedModel, WorseModel, save_model};
+pub use crate::party::connecting::PartySettings;
+pub use crate::party::job_end::{JobEnd, LinearEnd, run_to_end};
+pub use crate::party::results::check_counted;
+pub use crate::payments::kept::ForestEnd;
+pub use crate::payments::labels::{Arrival, LabelJob};
+pub use crate::peers::forest_notice::announce_retirement;
+pub use crate::peers::retiring::retire_authority;
+pub use crate::policy::admission::check_month;
+pub use crate::policy::decision::{
     Decision, MonthlyBudgets, answer_job, describe_policy, divide_epsilon, find_default_budget,
     is_approved, locate_consents, name_month, peek_default_budget, upgrade_policy,
 };
-pub use crate::forest_notice::announce_retirement;
-pub use crate::party::admission::{check_month, check_month_table};
-pub use crate::party::connecting::PartySettings;
-pub use crate::party::data::JobInput;
-pub use crate::party::finding::TableFinding;
-pub use crate::party::job_end::{JobEnd, LinearEnd, run_to_end};
-pub use crate::party::own_checks::{
-    TableFault, check_columns, check_counted, decline_job, find_table_fault, inspect_table,
-    read_table,
-};
-pub use crate::party::owner_rules::{OwnerRules, find_rules, pin_job_schema};
-pub use crate::party::payments::kept::ForestEnd;
-pub use crate::party::payments::labels::{Arrival, LabelJob};
-pub use crate::party::payments::limits::name_accounts;
-pub use crate::party::vertical::parts::{read_stored_ending, read_stored_part};
-pub use crate::party::worse_model::{SavedModel, WorseModel, save_model};
-pub use crate::retiring::{list_job_ids, list_kept_models, retire_authority};
-pub use crate::table_memory::count_trainings;
-pub use crate::trainer::expect_header;
+pub use crate::policy::key_rules::name_accounts;
+pub use crate::policy::owner_rules::OwnerRules;
+pub use crate::policy::table_memory::count_trainings;
+pub use crate::records::list_job_ids;
+pub use crate::vertical::parts::{list_kept_models, read_stored_ending, read_stored_part};

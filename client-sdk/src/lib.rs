@@ -6,38 +6,31 @@
 #![warn(missing_docs, clippy::missing_errors_doc)]
 
 pub mod api;
-mod decision;
-mod forest_notice;
+mod erasure;
+mod error;
+mod event;
+mod finding;
+mod horizontal;
+mod input;
 #[doc(hidden)]
 pub mod internal;
-#[doc(hidden)]
-pub mod joining;
-#[doc(hidden)]
-pub mod keys;
-mod known_jobs;
-#[doc(hidden)]
-pub mod launcher;
+mod log_throttle;
 pub mod party;
-#[doc(hidden)]
-pub mod plots;
-mod positions;
-mod retiring;
-#[doc(hidden)]
-pub mod services;
+pub mod payments;
+mod peers;
+mod policy;
+mod records;
 #[doc(hidden)]
 pub mod sketching;
 #[doc(hidden)]
-pub mod table_memory;
-pub mod trainer;
-#[doc(hidden)]
 pub mod vectors;
+mod vertical;
+mod work;
 
 #[cfg(test)]
 use quorate_models::sample_jobs;
 #[doc(hidden)]
-pub use quorate_models::{
-    learn, numbers, result_file, schema_file, scoring, table, values, vertical,
-};
+pub use quorate_models::{learn, numbers, result_file, schema_file, scoring, table, values};
 pub use quorate_runtime::transport;
 #[doc(hidden)]
 pub use quorate_runtime::{
@@ -45,16 +38,14 @@ pub use quorate_runtime::{
     machine, pace, ports, service, store,
 };
 
-/// Payments whose evidence is split between a payment network and its banks.
-#[doc(hidden)]
-pub mod payments {
-    pub use quorate_models::payments::*;
-    pub use quorate_runtime::kept;
-}
-
 pub use api::JobSpec;
-pub use decision::PolicyChange;
+pub use input::trainer;
 pub use party::{Party, PartyConfig, PartyError, PartyEvent};
+#[doc(hidden)]
+pub use peers::{joining, keys};
+pub use policy::decision::PolicyChange;
+#[doc(hidden)]
+pub use policy::table_memory;
 pub use quorate_protocols::job::{Manifest, Protection};
 pub use quorate_protocols::model::ModelState;
 pub use trainer::{CsvTrainer, LocalTraining};

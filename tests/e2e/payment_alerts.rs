@@ -3,7 +3,7 @@
 use anyhow::Result;
 use quorate_client::api::JobSpec;
 use quorate_client::party::{NetworkFinished, QueryAnswer};
-use quorate_client::payments::record::Payment;
+use quorate_models::payments::record::Payment;
 use quorate_protocols::workload::PaymentsJobSpec;
 
 use crate::clock::simulate;

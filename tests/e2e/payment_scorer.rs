@@ -11,10 +11,10 @@ use quorate_client::clock::now_ms;
 use quorate_client::party::{
     Party, PartyError, PaymentScore, PaymentScorer, PaymentsPart, QueryAnswer,
 };
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::record::{AccountRow, Payment};
 use quorate_client::ports::world;
 use quorate_crypto::merkle::Hash;
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::record::{AccountRow, Payment};
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::PaymentsJobSpec;
 use tokio::task::JoinHandle;

@@ -8,12 +8,12 @@ use quorate_client::api::{JobSpec, PrivacyTable};
 use quorate_client::party::{
     NetworkFinished, NetworkTask, PartyConfig, PartyError, PaymentsFinished, PaymentsPart,
 };
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::bank_name;
-use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
-use quorate_client::payments::record::{AccountRow, Payment};
-use quorate_client::payments::replay::{repeat, result_hash};
 use quorate_crypto::merkle::Hash;
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::bank_name;
+use quorate_models::payments::generate::{PaymentsSpec, SyntheticPayments};
+use quorate_models::payments::record::{AccountRow, Payment};
+use quorate_models::payments::replay::{repeat, result_hash};
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::policy::{Mechanism, Unit};
 use quorate_protocols::rejection::Code;

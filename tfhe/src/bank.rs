@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::io;
 use std::path::Path;
 
-use quorate_client::payments::bank::AccountBook;
 use quorate_crypto::secret::Secret;
+use quorate_models::payments::bank::AccountBook;
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::bank::Accounts as _;
 use quorate_protocols::rejection::{Code, Rejection};
@@ -19,10 +19,7 @@ use zeroize::Zeroizing;
 use crate::journal::{QueryJournal, write_new};
 use crate::parameters::{DIMENSION, PARAMETERS, modulus};
 use crate::table::Answers;
-use crate::wire::{
-    AskedAccount, Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes,
-    half, side_byte, take, words,
-};
+use crate::wire::{AskedAccount, Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes, half, side_byte, take, words};
 
 const TAG_KEY_FILE: &str = "tag.key";
 const JOURNAL_FILE: &str = "answered";

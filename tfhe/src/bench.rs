@@ -7,10 +7,10 @@ use std::time::{Instant, SystemTime};
 
 use anyhow::{Context as _, ensure};
 use quorate_client::clock::os_rng;
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
-use quorate_client::payments::record::Payment;
-use quorate_client::payments::twin::{self, PlainCounts, Sample, forest_spec};
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::generate::{PaymentsSpec, SyntheticPayments};
+use quorate_models::payments::record::Payment;
+use quorate_models::payments::twin::{PlainCounts, Sample, forest_spec, self};
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::forest::{LeafScores, ONE};
 use quorate_tfhe::bank::{BankLimits, TfheBank};
@@ -153,7 +153,7 @@ struct PlainNetwork {
     books: HashMap<String, AccountBook>,
     trained: PlainCounts,
     scores: LeafScores,
-    columns: quorate_client::payments::features::FeatureMatrix,
+    columns: quorate_models::payments::features::FeatureMatrix,
     threshold: u64,
 }
 

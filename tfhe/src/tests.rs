@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::record::AccountRow;
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::record::AccountRow;
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::forest::CLASSES;
 use quorate_protocols::rejection::{Code, Rejection};

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
 
 /// The crates in order: each may use those before it, no other may be used by them.
-const LAYERS: [&str; 14] = [
+const LAYERS: [&str; 15] = [
     "quorate-kernels",
     "quorate-crypto",
     "quorate-protocols",
@@ -16,6 +16,7 @@ const LAYERS: [&str; 14] = [
     "quorate-models",
     "quorate-runtime",
     "quorate-client",
+    "quorate-launcher",
     "quorate-demo",
     "quorate-service",
     AUTHORITY,

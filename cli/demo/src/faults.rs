@@ -2,9 +2,8 @@
 //! that are killed and started again.
 
 use quorate_client::api::JobStatus;
+use quorate_launcher::fleet::Fleet;
 use quorate_protocols::job::JobPhase;
-
-use crate::fleet::Fleet;
 
 /// What happens once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

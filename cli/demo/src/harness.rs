@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use quorate_client::api::JobSpec;
+use quorate_launcher::fleet::Fleet;
+use quorate_launcher::job::{AggregatorClient, Followed};
 
 use crate::faults::FaultSchedule;
-use crate::fleet::Fleet;
 use crate::folder::{prepare_folder, remove_stores};
-use crate::job::{AggregatorClient, Followed};
 
 /// One run of a demo.
 pub(crate) struct DemoHarness {

@@ -18,5 +18,3 @@ mod watch;
 
 pub use quorate_client::table::args as table_args;
 pub use rounds::{DemoModel, RoundsOptions, TOLERANCE, plain, run};
-
-pub use quorate_client::launcher::{fleet, job, supervisor};

@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_launcher::fleet::Fleet;
+use quorate_launcher::supervisor::ServiceProcess;
 use serde::Serialize;
-
-use crate::fleet::Fleet;
-use crate::supervisor::ServiceProcess;
 
 /// State of a socket that waits for others, in `/proc/net/tcp`.
 const LISTENS: &str = "0A";

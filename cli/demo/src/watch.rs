@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus, RoundReport};
+use quorate_launcher::fleet::Fleet;
+use quorate_launcher::job::{self, Followed, WatchedRound};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::messages::RoundOpen;
 
 use crate::faults::FaultSchedule;
-use crate::fleet::Fleet;
-use crate::job::{self, Followed, WatchedRound};
 
 /// How often the job is looked at.
 const LOOK: Duration = Duration::from_millis(20);

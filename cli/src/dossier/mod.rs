@@ -2,6 +2,7 @@
 
 mod claims;
 mod page;
+mod plots;
 mod sources;
 
 use std::path::PathBuf;

@@ -19,7 +19,7 @@ use anyhow::bail;
 use clap::{Args, Subcommand};
 use quorate_client::api::{JobOutcome, JobStatus, listed};
 use quorate_client::learn::evaluate::versus::ModelComparison;
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::WorkloadKind;

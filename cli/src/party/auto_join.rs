@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::bail;
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
-use quorate_client::internal::{JobInput, WorseModel, check_columns, list_table_files};
+use quorate_client::internal::{JobInput, WorseModel, list_table_files};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
 use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::rejection::Code;
@@ -304,7 +304,7 @@ impl Search<'_> {
         };
         // What others see of this choice depends on the names of the columns, and on nothing else in the file.
         let fit = match accepted {
-            Ok(()) => check_columns(self.party, &manifest, self.args.source()?).await,
+            Ok(()) => self.party.check_columns(&manifest, self.args.source()?).await,
             Err(rejection) => Err(rejection.into()),
         };
         if let Err(error) = fit {

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_client::payments::civil::format_time;
 use quorate_client::table_memory::{
     CopyErasureReceipt, CopySelection, CustomerSelector, SearchedTableCopy, StoredTableCopy,
     erase_copies, list_copies, search_copies,
 };
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::wire::Name;
 use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;

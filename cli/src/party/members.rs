@@ -1,7 +1,7 @@
 //! `quorate party list | remove`: the parties that an authority knows.
 
 use quorate_client::api::ListedParty;
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::wire::Name;
 use quorate_service::commands::operator_args::Operator;
 use quorate_service::say;

@@ -29,9 +29,8 @@ use clap::{Args, Subcommand};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
     Decision, ForestEnd, JobEnd, JobInput, LinearEnd, OwnerRules, PartySettings, PaymentScore,
-    Remark, RemarkKind, RowBlocks, SavedModel, TableFault, TableFinding, WorseModel, decline_job,
-    find_export_faults, find_table_fault, inspect_table, read_table, run_to_end, save_model,
-    write_beside,
+    Remark, RemarkKind, RowBlocks, SavedModel, TableFault, TableFinding, WorseModel,
+    find_export_faults, find_table_fault, read_table, run_to_end, save_model, write_beside,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{
@@ -55,8 +54,7 @@ use quorate_service::commands::serve::parse_name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::http::observe::end_logs;
 use quorate_service::http::serve::signals;
-use quorate_service::say;
-use quorate_service::warning;
+use quorate_service::{say, warning};
 use serde_json::{Value, json};
 
 use self::consent::UnderWay;
@@ -499,7 +497,9 @@ async fn do_jobs(
         (None, None) => return auto_join::run(party, args).await,
     };
     let fault = match fault {
-        Some(fault) => fault.binds(party, job).await?.then_some(fault),
+        Some(fault) => (fault.binds_every_job()
+            || party.workload(job.into()).await?.schema().is_some())
+        .then_some(fault),
         None => None,
     };
     if args.check {
@@ -512,7 +512,7 @@ async fn do_jobs(
     }
     consent::takes_one(&args.store, job)?;
     if let Some(fault) = fault {
-        decline_job(party, job).await;
+        party.decline(job).await;
         bail!(fault.text);
     }
     let data = match party.bring_input(job.into(), args.source()?).await {
@@ -580,7 +580,7 @@ async fn check(
     if quorate_protocols::fedv::spec(&manifest).is_ok_and(|spec| spec.holder != *party.name()) {
         eprintln!("note: {NEEDS_CONSENT}");
     }
-    let findings = inspect_table(party, &manifest, args.source()?).await?;
+    let (_, findings) = party.inspect_table(&manifest, args.source()?).await?;
     findings.iter().for_each(|finding| party.report(&finding.to_event()));
     if findings.is_empty() {
         say!("the data fit the job {}", quote(&manifest.title));

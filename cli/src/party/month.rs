@@ -13,8 +13,7 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
     AdaptEvent, ChosenModel, Decision, MonthFinding, MonthRecord, MonthlyExport, MonthlyModels,
-    Severity, TableFault, TableFinding, WorseModel, check_month, check_month_table, inspect_table,
-    read_table,
+    Severity, TableFault, TableFinding, WorseModel, check_month, check_month_table, read_table,
 };
 use quorate_client::learn::LearnError;
 use quorate_client::learn::model_document::ModelDocument;
@@ -455,7 +454,7 @@ async fn refuse_old_rows(
 ) -> anyhow::Result<()> {
     let manifest = party.manifest(job.into()).await?;
     consent::require_admission(party, &settings.store, &manifest).await?;
-    for finding in inspect_table(party, &manifest, settings.source()?).await? {
+    for finding in party.inspect_table(&manifest, settings.source()?).await?.1 {
         if let TableFinding::Remark(remark) = &finding {
             super::reject_old_rows(remark)?;
         }

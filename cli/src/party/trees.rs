@@ -4,8 +4,8 @@ use quorate_client::api::Hex32;
 use quorate_client::internal::RowScores;
 use quorate_client::party::{Party, VerticalTreesFinished};
 use quorate_client::table::Table;
-use quorate_client::vertical::part::outputs;
-use quorate_client::vertical::trees::OTHERS;
+use quorate_models::vertical::part::outputs;
+use quorate_models::vertical::trees::OTHERS;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 

@@ -8,9 +8,9 @@ use quorate_client::internal::{
     PaymentRules, PaymentScore, PaymentsModel, RemarkLevel, pair_scores, score_held_out,
 };
 use quorate_client::learn::metrics::average_precision;
-use quorate_client::payments::bank::AccountBook;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{SchemaDocument, read_text};
+use quorate_models::payments::bank::AccountBook;
 use quorate_protocols::pv4fad::{DEFAULT_ALERT_AT, PaymentsParams, QueryAnswer};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;

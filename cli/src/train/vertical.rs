@@ -7,8 +7,8 @@ use quorate_client::internal::{
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{SchemaDocument, read_text};
 use quorate_client::table::{Table, TableOrigin};
-use quorate_client::vertical::identify::IdentifierRule;
-use quorate_client::vertical::rows::warn_of_repeats;
+use quorate_models::vertical::identify::IdentifierRule;
+use quorate_models::vertical::rows::warn_of_repeats;
 use quorate_service::commands::messages::{MessageLevel, tell};
 
 use super::banks::{Bank, copy_rows, list_banks, list_holders, name_table, tell_remarks};

@@ -8,8 +8,8 @@ use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    JobEnd, LinearEnd, OwnerRules, PartySettings, check_counted, decline_job, find_rules,
-    find_table_fault, load_store_key, pin_job_schema, run_to_end,
+    JobEnd, LinearEnd, OwnerRules, PartySettings, check_counted, find_table_fault, load_store_key,
+    run_to_end,
 };
 use quorate_client::learn::boost::OwnCovers;
 use quorate_client::party::{DataSource, PartyConfig, PartyError, QueryAnswer};
@@ -280,16 +280,16 @@ impl PyParty {
         source.score = score.unwrap_or(source.score);
         let done = self.waits.wait(py, async {
             let own = schema.as_deref().map(SchemaDocument::read).transpose()?;
-            pin_job_schema(&self.party, job.into(), own);
-            let rules = find_rules(&self.party, &job.into());
+            let rules = self.party.pin_job_schema(job.into(), own);
             if let Some(own) = rules.own_schema() {
                 source.own = own.file.own();
                 source.options = own.declare_formats(source.options);
             }
             if let Some(fault) = find_table_fault(source.clone(), &rules).await?
-                && fault.binds(&self.party, job).await?
+                && (fault.binds_every_job()
+                    || self.party.workload(job.into()).await?.schema().is_some())
             {
-                decline_job(&self.party, job).await;
+                self.party.decline(job).await;
                 return Err(PartyError::from(Rejection::new(Code::DataUnfit, fault.text)).into());
             }
             take_part(&self.party, job, source, reasons).await

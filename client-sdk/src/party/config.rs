@@ -7,9 +7,10 @@ use std::time::Duration;
 use quorate_protocols::job::AcceptanceMinimums;
 use quorate_protocols::wire::Name;
 
-use super::{Events, PartyError, PartyEvent};
+use crate::error::PartyError;
+use crate::event::{Events, PartyEvent};
 use crate::invitations::ServiceKind;
-use crate::joining::{JoinedDeployment, known};
+use crate::peers::joining::{JoinedDeployment, known};
 use crate::store::StoreOptions;
 
 /// How a party connects.

@@ -3,24 +3,28 @@
 use std::sync::Arc;
 
 use quorate_models::internal::{RowBlocks, RowScores};
+use quorate_models::vertical::rows::list_labelled;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 
-use super::data::JobInput;
-use super::own_checks::{
-    blame_unread_column, check_answered, check_counted, check_scored, check_trained,
-    describe_lost_rows, describe_unread_vectors,
-};
-use super::payments::kept::ForestEnd;
-use super::payments::run_forest;
-use super::vertical::ending::score_rows;
-use super::{
-    Compiled, Finished, Party, PartyData, PartyError, PartyEvent, PaymentsFinished, PaymentsPart,
-    VerticalFinished, VerticalTreesFinished,
+use super::Party;
+use super::results::{
+    check_answered, check_counted, check_scored, check_trained, describe_unread_vectors,
 };
 use crate::api::Hex32;
+use crate::error::PartyError;
+use crate::event::PartyEvent;
+use crate::horizontal::outcome::Finished;
+use crate::input::data::{JobInput, PartyData};
+use crate::input::own_checks::{blame_unread_column, describe_lost_rows};
+use crate::input::payments::PaymentsPart;
+use crate::payments::kept::ForestEnd;
+use crate::payments::{PaymentsFinished, run_forest};
 use crate::table::Table;
-use crate::vertical::rows::list_labelled;
+use crate::vertical::VerticalFinished;
+use crate::vertical::ending::score_rows;
+use crate::vertical::trees::VerticalTreesFinished;
+use crate::work::Compiled;
 
 /// What a job has left at a party. The caller saves it, and then [erases the rows](Party::erase_rows).
 #[allow(missing_debug_implementations, reason = "rows are a party's own")]
@@ -83,7 +87,7 @@ async fn end_linear(
     }
     let manifest = party.manifest(job.into()).await?;
     let (document, scores) =
-        Box::pin(score_rows(&party.inner, &manifest, table, &finished)).await?;
+        Box::pin(score_rows(&party.peers, &manifest, table, &finished)).await?;
     if finished.outcome == Outcome::Done {
         count_unscored(party, spec, table, scores.joint.len());
     }
@@ -114,13 +118,14 @@ pub fn run_to_end(party: &Party, job: Hex32, input: JobInput) -> Compiled<'_, Jo
         let data = match input {
             JobInput::Data(data) => data,
             JobInput::Payments(file) => {
-                let run = run_forest(&party.inner, job.into(), file);
-                return party.take_part(job.into(), run).await.map(JobEnd::Forest);
+                return run_forest(&party.peers, &party.policy, job.into(), file)
+                    .await
+                    .map(JobEnd::Forest);
             }
         };
         Ok(match data {
             PartyData::Rounds(trainer) => {
-                let lost = describe_lost_rows(&trainer, &party.inner.rules());
+                let lost = describe_lost_rows(&trainer, &party.policy.rules());
                 let rows = trainer.share_sealed_rows();
                 let workload = party.workload(job.into()).await?;
                 let blame = blame_unread_column(&trainer);

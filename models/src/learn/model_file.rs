@@ -258,6 +258,15 @@ impl ModelFile {
         learner(&self.workload).map_or(Ok(Vec::new()), |learner| learner.lines(self))
     }
 
+    /// Returns the columns with their shares of the gain. Sealed trees have none, and noise decides too many of their splits to
+    /// count those.
+    ///
+    /// # Errors
+    /// As [`ModelFile::importance`].
+    pub fn list_gains(&self) -> Result<Vec<(String, f64)>, LearnError> {
+        if self.workload.is_sealed() { Ok(Vec::new()) } else { self.importance() }
+    }
+
     /// Columns by their share in the model, the most important first; none where it does not tell.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! The audit log, the origin and expiry of tokens, and the version.
 
 use quorate_client::clock::now_ms;
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use serde_json::{Value, json};
 
 use super::{ProcessDeployment, fetch, quorate, text};

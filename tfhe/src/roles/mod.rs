@@ -123,7 +123,7 @@ impl PartyFlags {
 
     async fn join<'a>(&self, party: &'a Party) -> anyhow::Result<LabelJob<'a>> {
         self.progress().say("waiting", "for all parties to join");
-        Ok(LabelJob::join(party, self.job).await?)
+        Ok(party.join_labels(self.job).await?)
     }
 }
 

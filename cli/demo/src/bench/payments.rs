@@ -8,10 +8,10 @@ use anyhow::ensure;
 use quorate_client::internal::{
     CellRule, ForestSeeds, PaymentFile, PaymentRules, PaymentsTraining, plan_in_clear,
 };
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::features::FeatureMatrix;
-use quorate_client::payments::generate::{PaymentsSpec, SyntheticPayments};
-use quorate_client::payments::reference::plaintext::{self, PlainCounts, Sample, forest_spec};
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::features::FeatureMatrix;
+use quorate_models::payments::generate::{PaymentsSpec, SyntheticPayments};
+use quorate_models::payments::reference::plaintext::{self, PlainCounts, Sample, forest_spec};
 use quorate_protocols::pv4fad::forest::{ForestSpec, Severity};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng as _;

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use quorate_client::api::{JobOutcome, JobStatus};
 use quorate_client::clock::now_ms;
+use quorate_launcher::fleet::Fleet;
+use quorate_launcher::job::Followed;
 use quorate_protocols::job::JobPhase;
 use serde::Deserialize;
 
-use crate::fleet::Fleet;
-use crate::job::Followed;
 use crate::report::{HandledRow, PaymentsPhaseRow, WireRow};
 use crate::watch::WatchedJob;
 

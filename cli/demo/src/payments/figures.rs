@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 
 use anyhow::Context as _;
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::bank_name;
-use quorate_client::payments::record::{Payment, read_accounts, read_payments};
-use quorate_client::payments::reference::plaintext::{
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::bank_name;
+use quorate_models::payments::record::{Payment, read_accounts, read_payments};
+use quorate_models::payments::reference::plaintext::{
     self, DEPTH, MOST_ROWS, PlainCounts, Sample, TREES, forest_spec,
 };
 use quorate_protocols::pv4fad::forest::Severity;

@@ -10,23 +10,22 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use course::PaymentsProgress;
+use figures::PaymentsFigures;
+use outcome::PaymentsDemoOutcome;
 use quorate_client::api::{Hex32, JobSpec, ThresholdTable};
-use quorate_client::payments::bank_name;
-use quorate_client::payments::generate::{self, PaymentsSpec};
-use quorate_client::payments::record::read_payments;
-use quorate_client::payments::reference::plaintext::{DEPTH, TREES};
+use quorate_launcher::fleet::{COLLUDERS, Fleet, K_MIN};
+use quorate_launcher::supervisor::until_stopped;
+use quorate_models::payments::bank_name;
+use quorate_models::payments::generate::{self, PaymentsSpec};
+use quorate_models::payments::record::read_payments;
+use quorate_models::payments::reference::plaintext::{DEPTH, TREES};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits, Workload};
 
 use crate::faults::FaultSchedule;
-use crate::fleet::Fleet;
-use crate::fleet::{COLLUDERS, K_MIN};
 use crate::harness::{DemoHarness, start_parties};
-use crate::supervisor::until_stopped;
 use crate::watch::follow;
-use course::PaymentsProgress;
-use figures::PaymentsFigures;
-use outcome::PaymentsDemoOutcome;
 
 /// The network's name.
 const NETWORK: &str = "network";

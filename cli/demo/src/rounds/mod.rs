@@ -11,27 +11,27 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use quorate_client::api::JobSpec;
-use quorate_client::launcher::value_noise::{SealedCourse, ValueNoise};
 use quorate_client::learn::LearnError;
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::metrics::{Metrics, judge};
 use quorate_client::learn::plaintext_reference::{ValueSource, alone, replay_sealed_with};
 use quorate_client::learn::pooled::pooled_logistic;
 use quorate_client::table::ReadOptions;
+use quorate_launcher::fleet::{COLLUDERS, K_MIN};
+use quorate_launcher::supervisor::until_stopped;
+use quorate_launcher::value_noise::{SealedCourse, ValueNoise};
 use quorate_protocols::job::Protection;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::rejection::Rejection;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, ModelSpec, TrainSpec, Workload};
+use record::RoundsProgress;
+use verdict::Verdict;
 
 use crate::data::{CREDIT, FEW_ROWS, INVENTED, InputTable, LearningSource, PreparedData};
 use crate::faults::FaultSchedule;
-use crate::fleet::{COLLUDERS, K_MIN};
 use crate::harness::{DemoHarness, start_parties};
-use crate::supervisor::until_stopped;
 use crate::watch::watch;
-use record::RoundsProgress;
-use verdict::Verdict;
 
 /// How far the federated metric of a logistic model may be from the pooled one.
 pub const TOLERANCE: f64 = 0.01;

@@ -10,18 +10,18 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
-use quorate_client::launcher::value_noise::ValueNoise;
 use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::plaintext_reference::{
     FrozenSet, ValueSource, replay, replay_sealed_with,
 };
-use quorate_client::payments::bank::AccountBook;
-use quorate_client::payments::record::{read_accounts, read_payments};
-use quorate_client::payments::replay as payments;
-use quorate_client::vertical::replay::{VerticalReplay, model_hash, repeat};
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
+use quorate_launcher::value_noise::ValueNoise;
+use quorate_models::payments::bank::AccountBook;
+use quorate_models::payments::record::{read_accounts, read_payments};
+use quorate_models::payments::replay as payments;
+use quorate_models::vertical::replay::{VerticalReplay, model_hash, repeat};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;

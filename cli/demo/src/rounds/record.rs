@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use quorate_client::api::{JobStatus, RoundReport};
 use quorate_client::learn::metrics::{Metrics, judge};
+use quorate_launcher::fleet::Fleet;
+use quorate_launcher::job::WatchedRound;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::messages::RoundOpen;
 use quorate_protocols::sealed::PrivateStep;
 use quorate_protocols::workload::{BoostStep, Purpose, Workload};
 
 use crate::data::PreparedData;
-use crate::fleet::Fleet;
-use crate::job::WatchedRound;
 use crate::report::{AttemptMillis, RoundRow, render_table, table_header};
 use crate::watch::Chronicle;
 

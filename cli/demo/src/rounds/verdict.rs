@@ -11,6 +11,7 @@ use quorate_client::learn::boost::to_xgboost;
 use quorate_client::learn::metrics::Metrics;
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
 use quorate_client::learn::pooled::export_model_json;
+use quorate_launcher::job::Followed;
 use quorate_protocols::job::Protection;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::workload::Workload;
@@ -21,7 +22,6 @@ use super::record::RoundsProgress;
 use super::{DemoModel, RoundsOptions, TOLERANCE};
 use crate::data::{LearningSource, PreparedData};
 use crate::folder::{write_json, write_reports};
-use crate::job::Followed;
 use crate::report::{DemoReport, PartyRow, TreeFigures, render_html, render_trees_html};
 
 /// The outcome of a finished job.

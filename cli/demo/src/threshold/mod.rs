@@ -12,22 +12,22 @@ mod real;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
+use figures::ThresholdFigures;
+use outcome::ThresholdDemoOutcome;
 use quorate_client::learn::data::Dataset;
 use quorate_client::learn::sweep::Setting;
 use quorate_client::table::ReadOptions;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::schemes::by_name;
+use quorate_launcher::fleet::{COLLUDERS, K_MIN};
+use quorate_launcher::supervisor::until_stopped;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{DEFAULT_CODE, ModelSpec, Schema, TrainSpec, TreeSpec, Workload};
 
 use crate::data::{DemoBank, InputTable, LearningSource};
-use crate::fleet::{COLLUDERS, K_MIN};
 pub use crate::folder::RUNS;
 use crate::harness::DemoHarness;
-use crate::supervisor::until_stopped;
-use figures::ThresholdFigures;
-use outcome::ThresholdDemoOutcome;
 
 /// Name of the data set in ledgers.
 const DATA_SET: &str = "demo";

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Context as _;
 use quorate_client::api::{JobOutcome, JobStatus};
 use quorate_client::store::AuditEntry;
+use quorate_launcher::fleet::Fleet;
+use quorate_launcher::job::Followed;
 use quorate_protocols::internal::NoteFields;
 use serde::Serialize;
 
-use crate::fleet::Fleet;
-use crate::job::Followed;
 use crate::report::EpochRow;
 use crate::sockets::Contacts;
 use crate::watch::WatchedJob;

@@ -14,24 +14,23 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use quorate_client::api::JobSpec;
-use quorate_client::table::ReadOptions;
-use quorate_protocols::workload::{
-    BATCH_PER_FEATURE, Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, Workload,
-};
-
-use crate::data::{CREDIT, FEW_ROWS};
-use crate::data::{InputTable, LearningSource};
-use crate::faults::FaultSchedule;
-use crate::fleet::{Fleet, K_MIN};
-use crate::harness::{DemoHarness, start_parties};
-use crate::report::SchemeComparison;
-use crate::supervisor::until_stopped;
-use crate::watch::follow;
 use course::VerticalProgress;
 use cut::{IDENTIFIER, PartyFiles};
 use figures::{Truth, VerticalFigures};
 use outcome::VerticalDemoOutcome;
+use quorate_client::api::JobSpec;
+use quorate_client::table::ReadOptions;
+use quorate_launcher::fleet::{Fleet, K_MIN};
+use quorate_launcher::supervisor::until_stopped;
+use quorate_protocols::workload::{
+    BATCH_PER_FEATURE, Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, Workload,
+};
+
+use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource};
+use crate::faults::FaultSchedule;
+use crate::harness::{DemoHarness, start_parties};
+use crate::report::SchemeComparison;
+use crate::watch::follow;
 
 /// Colluders among the passive parties of the demo's job: with three parties there are two of these,
 /// and a score over two shows neither's part to the other roles.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::internal::LogAudit;
 use quorate_protocols::text::listed;
 use quorate_protocols::tlog::verify::{JobSummary, LogVerdict, LoggedAct};

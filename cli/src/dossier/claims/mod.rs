@@ -11,19 +11,20 @@ use clap::Args;
 use quorate_client::api::name_job_key;
 use quorate_client::learn::audit::PrivacyAudit;
 use quorate_client::learn::row_limit::RowLimit;
-use quorate_client::payments::civil::format_time;
-use quorate_client::plots::{ModelPlots, list_gains};
 use quorate_crypto::schemes;
+use quorate_models::payments::civil::format_time;
 use quorate_protocols::internal::TreeKind;
 use serde::Serialize;
 use serde_json::Value;
 
-pub(crate) use self::local_run::LocalRun;
-pub(super) use self::local_run::PageOpening;
+use super::plots::ModelPlots;
 use super::sources::{CheckedJob, Sources};
 use crate::card::{describe_trust, holds, parties, spent, trees_from};
 use crate::job::from_schema::is_reachable;
 use crate::job_ids::short;
+
+pub(crate) use self::local_run::LocalRun;
+pub(super) use self::local_run::PageOpening;
 
 /// What only people know.
 #[derive(Clone, Debug, Default, Args)]
@@ -173,7 +174,7 @@ impl Dossier {
         let evaluation = training.held_out.as_ref().map(|(known, _)| known.clone());
         let plots = ModelPlots {
             evaluation,
-            importance: list_gains(&training.model)?,
+            importance: training.model.list_gains()?,
             ..ModelPlots::default()
         };
         Ok(Self { title, parts, plots: Some(plots), opening: None })

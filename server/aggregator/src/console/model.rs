@@ -31,7 +31,7 @@ pub(super) fn render(model: &ModelDocument) -> anyhow::Result<String> {
         model.job.to_string()
     )?;
     part += &render_quality(model);
-    let importance = quorate_client::plots::list_gains(model)?;
+    let importance = model.list_gains()?;
     if !importance.is_empty() {
         let table = HtmlTable::new(importance.iter().take(COLUMNS))
             .heading("column", |(column, _)| column)

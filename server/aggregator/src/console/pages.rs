@@ -4,7 +4,7 @@ use core::fmt::Write as _;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::api::{JobOutcome, JobStatus, RoundReport, TokenRole, job_examples};
-use quorate_client::payments::civil::format_time;
+use quorate_models::payments::civil::format_time;
 use quorate_pages::{Escaped, HtmlTable, document};
 use quorate_protocols::policy::Spent;
 use quorate_protocols::text::listed;

@@ -12,12 +12,12 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::vertical::plaintext_reference::{BatchNoise, JoinedRows};
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::{CHUNK_BYTES, Hash, hash_parts, leaf_hash, root};
 use quorate_crypto::psi::TAG_BYTES;
 use quorate_crypto::secret::Secret;
 use quorate_crypto::sum::Label;
+use quorate_models::vertical::plaintext_reference::{BatchNoise, JoinedRows};
 use quorate_protocols::enrol::Enrolled;
 use quorate_protocols::fedv::aggregator::{self, VerticalAggregatorJob, VerticalAggregatorOutput};
 use quorate_protocols::fedv::align::{self, AlignedRows, Next};

@@ -1,7 +1,0 @@
-//! Runs every role as a process on this machine, for `quorate train` and the demos. Only Quorate's own crates may use this module,
-//! apart from the paths that `quorate-demo` has released.
-
-pub mod fleet;
-pub mod job;
-pub mod supervisor;
-pub mod value_noise;
