@@ -32,6 +32,7 @@ TFHE_SOURCES := tfhe crypto protocols runtime models client-sdk/src client-sdk/C
 
 # With one small test program, cargo resolves the features of `make test`, which then compiles no library again.
 DEMO_BUILD := --no-default-features --bin quorate --test secret_types
+DENY := --workspace --all-features --offline --locked --log-level error check licenses bans sources
 STEP := scripts/step.sh
 LINT_TFHE := $(STEP) "lints of tfhe" $(CARGO) clippy $(TFHE) --config Cargo.toml --all-targets
 TIERS := $(PYTHON) scripts/tiers.py
@@ -110,12 +111,13 @@ fmt:
 # clippy has compiled the full build, so cargo only repeats its warnings.
 lint: export CARGO_BUILD_WARNINGS := deny
 lint:
-	@scripts/setup.sh rustfmt clippy
+	@scripts/setup.sh rustfmt clippy deny
 	$(call FORMAT,--check)
 	@$(STEP) "lints of xtask" $(CARGO) clippy --locked -p xtask --all-targets
 	@$(STEP) "tests of xtask" $(CARGO) test --locked -p xtask --bin xtask
 	$(CARGO) xtask names >/dev/null
-	for check in layers licences imports lab warnings; do $(CARGO) xtask $$check; done
+	for check in layers imports lab warnings; do $(CARGO) xtask $$check; done
+	for manifest in Cargo.toml tfhe/Cargo.toml; do $(CARGO) deny --manifest-path $$manifest $(DENY); done
 	@$(TIERS) check $(DEMO_BUILD)
 # With the profiles of our Cargo.toml, the other workspaces find most of their dependencies checked.
 	@$(STEP) "lints of the bench beside Prio3" $(CARGO) clippy $(BOUND) --config Cargo.toml

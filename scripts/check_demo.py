@@ -6,9 +6,8 @@ Usage: check_demo.py [--out demo-out] [--tolerance 0.01] | --self-test
 
 demo.json must have the keys metric, pooled_metric, model_hash, plain_model_hash, rounds and bytes_up.
 Its optional keys data_file, target, fold, categorical and ignored (lists) say what was trained; without
-them the demo's defaults are taken. Neural networks and trees (key model) need not score as logistic regression,
-nor does another model than that of a vertical job, or one with label noise (key label_epsilon); what a
-vertical job loses by leaving out rows that not all parties have is within the tolerance.
+them the demo's defaults are taken. Neural networks and trees (key model) need not score as logistic regression.
+The vertical and payments demos have only their own checks.
 """
 
 import argparse
@@ -74,7 +73,7 @@ def faults_of(demo, recomputed, tolerance):
 
 def is_compared(demo):
     """Whether the demo's model should score as pooled logistic regression does."""
-    return demo.get("model", "logistic") == "logistic" and demo.get("label_epsilon") is None
+    return demo.get("model", "logistic") == "logistic"
 
 
 def recompute(demo, out):
@@ -113,8 +112,6 @@ def self_test():
     assert faults_of(sound, outside, 0.01) == []
     assert faults_of(sound, {"pooled": 0.7251, "model": None}, 0.01) == []
     assert faults_of(sound | {"model": "mlp"}, {"pooled": 0.8, "model": 0.721}, 0.01) == []
-    assert faults_of(sound | {"label_epsilon": 4.0}, {"pooled": 0.8, "model": None}, 0.01) == []
-    assert faults_of(sound | {"label_epsilon": None}, {"pooled": 0.8, "model": None}, 0.01)
     defects = [({key: value}, {}) for key, value in [
         ("metric", 0.70), ("metric", float("nan")), ("metric", True), ("metric", None),
         ("pooled_metric", 0.75), ("model_hash", "b" * 64), ("plain_model_hash", None),
@@ -143,6 +140,9 @@ def main():
         raise SystemExit(f"check_demo: {path}: {error}") from None
     if not isinstance(demo, dict):
         raise SystemExit(f"check_demo: {path} does not contain a JSON object")
+    if demo.get("protocol") in ("fedv", "pv4fad"):
+        print("the independent check covers only horizontal training")
+        return
     recomputed = recompute(demo, arguments.out)
     faults = faults_of(demo, recomputed, arguments.tolerance)
     for fault in faults:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes a fresh Debian with Rust ready to build. Arguments: what is also needed, rustup components, `venv`, `tests` or `office`.
+# Makes a fresh Debian with Rust ready to build. Arguments: what is also needed, rustup components, `deny`, `venv`, `tests` or `office`.
 # Missing system packages are installed by root and named in one line to everybody else.
 set -euo pipefail
 
@@ -73,11 +73,25 @@ case " $* " in
         ;;
 esac
 
+# Debian has no cargo-deny either. conda-forge's build saves some minutes of compiling.
+case " $* " in
+    *" deny "*)
+        if ! command -v cargo-deny >/dev/null && [ ! -x "$TOOLS/cargo-deny" ]; then
+            mkdir -p "$TOOLS"
+            if command -v micromamba >/dev/null && micromamba create -qy -p "$(realpath "$TOOLS/..")/deny" -c conda-forge cargo-deny; then
+                ln -s ../deny/bin/cargo-deny "$TOOLS/"
+            else
+                cargo install cargo-deny --version 0.22.3 --locked --debug --root "$TOOLS/.."
+            fi
+        fi
+        ;;
+esac
+
 for component in "$@"; do
     case "$component" in
         rustfmt) probe=(cargo fmt --version) ;;
         clippy) probe=(cargo clippy --version) ;;
-        office | tests | venv) continue ;;
+        deny | office | tests | venv) continue ;;
         *) fail "unknown component $component" ;;
     esac
     "${probe[@]}" >/dev/null 2>&1 && continue

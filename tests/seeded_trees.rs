@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use quorate_client::learn::data::Dataset;
 use quorate_client::learn::plaintext_reference::replay_opened;
+use quorate_client::rows::data::Dataset;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::sum::Label;
 use quorate_protocols::job::Manifest;

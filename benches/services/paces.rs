@@ -12,10 +12,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use quorate_client::api::{JobOutcome, JobSpec};
-use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::learner::{Model, learner};
-use quorate_client::learn::split::hold_out;
 use quorate_client::party::{Party, PartyConfig};
+use quorate_client::rows::data::Dataset;
+use quorate_client::rows::split::hold_out;
+use quorate_client::schema_file::infer::{Hints, infer_schema};
+use quorate_client::table::Table;
 use quorate_client::trainer::LocalTraining;
 use quorate_client::transport::Transport;
 use quorate_crypto::merkle::Hash;

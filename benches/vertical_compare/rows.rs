@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use quorate_client::learn::data::{Hints, Table, infer_schema};
+use quorate_client::schema_file::infer::{Hints, infer_schema};
+use quorate_client::table::Table;
 use quorate_models::vertical::block;
 use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 use quorate_protocols::wire::Name;

@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use clap::Args;
 use quorate_authority::encrypted;
 use quorate_client::api::NewBackup;
+use quorate_files::{OWNER_ONLY, StagedFile};
 use quorate_models::payments::civil::format_time;
 use quorate_runtime::clock::{now_ms, os_rng};
 use quorate_runtime::invitations::ServiceKind;
@@ -79,14 +80,12 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
         ServiceKind::Aggregator => serde_json::Value::Null,
     };
     let asked = serde_json::to_vec(&NewBackup { recipients: args.recipients })?;
-    // A temporary name protects an older backup from a broken connection. It must not be the name of another file.
-    let new = out.with_extension(format!("{:016x}.part", os_rng().next_u64()));
     // The authority records every backup that it sends, which ends the alert. So an unwritable folder must fail first.
-    write(&new, true, b"\n").context("the folder for the backup must exist and be writable")?;
-    let backup = service.post_bytes("/v1/backup", asked, MAX_BYTES).await;
-    let backup = backup.inspect_err(|_| drop(std::fs::remove_file(&new)))?;
-    write(&new, false, &backup)?;
-    std::fs::rename(&new, &out).with_context(|| out.display().to_string())?;
+    let new = StagedFile::beside(&out, OWNER_ONLY)
+        .with_context(|| format!("cannot write {}", out.display()));
+    let new = new.context("the folder for the backup must exist and be writable")?;
+    let backup = service.post_bytes("/v1/backup", asked, MAX_BYTES).await?;
+    new.commit(&backup).with_context(|| format!("cannot write {}", out.display()))?;
     let folder = out.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // A drop folder may allow writing only.
     if let Ok(folder) = std::fs::File::open(folder) {
@@ -120,7 +119,7 @@ fn check_replaceable(file: &Path) -> anyhow::Result<()> {
 
 fn make_key(file: &Path) -> anyhow::Result<()> {
     let (public, secret) = encrypted::new_key()?;
-    write(file, true, format!("# public key: {public}\n").as_bytes())?;
+    write(file, format!("# public key: {public}\n").as_bytes())?;
     let mut out = OpenOptions::new().append(true).open(file)?;
     out.write_all(secret.as_bytes())?;
     out.write_all(b"\n")?;
@@ -129,10 +128,10 @@ fn make_key(file: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes a file that only its owner reads.
-fn write(file: &Path, new: bool, bytes: &[u8]) -> anyhow::Result<()> {
+/// Writes a new file that only its owner reads.
+fn write(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
     let mut options = OpenOptions::new();
-    options.write(true).create(true).truncate(true).create_new(new);
+    options.write(true).create_new(true);
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let written = options.open(file).and_then(|mut out| {

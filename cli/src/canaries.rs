@@ -5,9 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
-use quorate_client::learn::data::Table;
 use quorate_client::table::args::TableArgs;
-use quorate_client::table::is_missing;
+use quorate_client::table::{Table, is_missing};
 use quorate_service::say;
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng as _};

@@ -1,7 +1,7 @@
 //! The table that ends every training: each bank's own result beside the joint one.
 
 use quorate_client::internal::{BankScores, Gain, GainFigures, PairedScores, Verdict};
-use quorate_client::learn::compare::JointAndOwn;
+use quorate_client::judge::compare::JointAndOwn;
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
@@ -294,7 +294,7 @@ fn describe_choices(names: &[&str], choices: &[String]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::learn::compare::ModelQuality;
+    use quorate_client::judge::compare::ModelQuality;
 
     use super::*;
 

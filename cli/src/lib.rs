@@ -253,7 +253,7 @@ async fn dispatch(Cli { global, command }: Cli) -> anyhow::Result<()> {
         Command::Token(args) => token::run(args).await,
         Command::Backup(args) => backup::run(args).await,
         Command::Key(args) => key::run(args).await,
-        Command::Demo(args) => quorate_demo::command::run(args).await,
+        Command::Demo(args) => train::demo::run(args).await,
         Command::Plain(args) => args.run().map(|line| say!("{line}")),
         Command::Bench { what: BenchCommand::Sum(args) } => bench::run(&args),
         Command::Bench { what: BenchCommand::Matrix(args) } => bench::run_matrix(&args, Vec::new()),

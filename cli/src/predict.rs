@@ -6,17 +6,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
-use quorate_client::internal::create_file;
-use quorate_client::internal::{JoinedModel, PaymentsModel, ScoredTable, ScoringInput};
+use quorate_client::internal::{
+    JoinedModel, PaymentsModel, ScoredTable, ScoringInput, create_file,
+};
 use quorate_client::learn::boost::{OwnCovers, XgboostFile};
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::reasons::Reasons;
-use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::party::QueryAnswer;
+use quorate_client::rows::data::Dataset;
 use quorate_client::schema_file::{SchemaDocument, read_text};
+use quorate_client::score::threshold::AlertChoice;
 use quorate_client::table::args::TableArgs;
-use quorate_client::table::{ReadOptions, spreadsheet_text};
+use quorate_client::table::{ReadOptions, Table, spreadsheet_text};
 use quorate_protocols::workload::Schema;
 use quorate_service::commands::StandardOutput;
 use quorate_service::{note, warning};

@@ -4,10 +4,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::internal::{JoinedModel, JoinedScore, KeyRule, count_alerts, read_table};
-use quorate_client::learn::threshold::AlertChoice;
+use quorate_client::internal::{JoinedModel, JoinedScore, KeyRule, count_alerts};
 use quorate_client::party::DataSource;
 use quorate_client::schema_file::SchemaDocument;
+use quorate_client::score::threshold::AlertChoice;
 use quorate_client::table::{ReadOptions, Table, TableOrigin, spreadsheet_text};
 use quorate_models::vertical::part::outputs;
 use quorate_service::warning;
@@ -22,13 +22,12 @@ pub(super) fn read_party_table(
     with_target: bool,
 ) -> anyhow::Result<Table> {
     let job = schema.file.adapted();
-    let mut source = DataSource::from(TableOrigin::File(file.to_owned()));
-    let options =
+    let mut source = DataSource::from(file.to_owned());
+    source.options =
         options.keeping(&schema.file.identifiers).keeping(&job.identifiers).matching(rule);
-    (source.options, source.own) = (schema.declare_formats(options), schema.file.own());
     let columns = job.columns.iter().map(|column| &column.name).chain(&job.identifiers);
     let names = Vec::from_iter(columns.chain(job.target.iter().filter(|_| with_target)));
-    let table = read_table(&source, names.iter().map(|name| name.as_str()))?;
+    let table = source.with_schema(schema).read_table(names.iter().map(|name| name.as_str()))?;
     names.iter().try_for_each(|name| table.source_position(name).map(drop))?;
     Ok(table)
 }

@@ -9,8 +9,8 @@ use quorate_client::internal::{
     PaymentRules, PaymentScore, PaymentsModel, PaymentsSource, RequestedAccounts, count_alerts,
     count_unscored,
 };
-use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::SchemaDocument;
+use quorate_client::score::threshold::AlertChoice;
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_models::payments::PaymentsError;
 use quorate_models::payments::bank::AccountBook;

@@ -9,7 +9,8 @@ pub(super) type RemarkSink<'a> = dyn FnMut(Remark) + Send + 'a;
 pub(super) fn print_remark(remark: Remark) {
     let level = match remark.level {
         RemarkLevel::Note => MessageLevel::Note,
-        RemarkLevel::Warning => MessageLevel::Warning,
+        RemarkLevel::Warning | RemarkLevel::Doubt => MessageLevel::Warning,
+        RemarkLevel::Fault => MessageLevel::Error,
     };
     tell(level, remark.text);
 }

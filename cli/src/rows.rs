@@ -4,8 +4,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use quorate_client::internal::create_file;
-use quorate_client::learn::data::Table;
-use quorate_client::table::{Decimal, spreadsheet_text};
+use quorate_client::table::{Decimal, Table, spreadsheet_text};
 
 /// The cells of a row as they were written, numbers in their shortest form.
 pub(super) fn texts(table: &Table, row: usize) -> Vec<String> {

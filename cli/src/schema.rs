@@ -7,14 +7,13 @@ use clap::{Args, Subcommand};
 use quorate_client::internal::{
     JoinedSchemas, OmittedColumn, Remark, RemarkKind, join_schema_files,
 };
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::train::features::draft_scaling;
+use quorate_client::rows::data::Dataset;
 use quorate_client::schema_file::{Conflict, PartySchema, SchemaDocument, SchemaRequest};
 use quorate_client::table::args::TableArgs;
-use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_client::table::{ReadOptions, Table, TableOrigin};
 use quorate_protocols::text::quote;
-use quorate_service::say;
-use quorate_service::warning;
+use quorate_service::{say, warning};
 use serde_json::json;
 
 use super::remarks::print_remark;

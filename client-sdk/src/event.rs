@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use quorate_models::internal::AccountMatches;
+use quorate_models::internal::{AccountMatches, Remark, RemarkExtent};
 use quorate_protocols::wire::Name;
 use serde::Serialize;
 
 use crate::api::{Hex32, JobOutcome};
-use crate::learn::compare::{JointAndOwn, JointAndOwnErrors};
-use crate::learn::data::UnusableValues;
+use crate::judge::compare::{JointAndOwn, JointAndOwnErrors};
 use crate::learn::held_out::Evaluation;
 
 /// What a party reports while it works; holds no payload and no secret.
@@ -258,16 +257,14 @@ pub enum PartyEvent {
     AccountsMatched(AccountMatches),
 }
 
-impl From<&UnusableValues> for PartyEvent {
-    fn from(loss: &UnusableValues) -> Self {
-        let UnusableValues { column, rows, clipped, unknown, missing, .. } = loss;
-        Self::DataLost {
-            column: column.clone(),
-            rows: *rows,
-            clipped: *clipped,
-            unknown: *unknown,
-            missing: *missing,
-            detail: loss.to_string(),
+impl From<&Remark> for PartyEvent {
+    fn from(remark: &Remark) -> Self {
+        let detail = remark.text.clone();
+        match (remark.extent, remark.column.clone()) {
+            (Some(RemarkExtent::Values { rows, clipped, unknown, missing }), Some(column)) => {
+                Self::DataLost { column, rows, clipped, unknown, missing, detail }
+            }
+            _ => Self::DataNote { detail },
         }
     }
 }

@@ -32,16 +32,15 @@ pub use quorate_models::internal::{InputCheck, KeyRule, MergedKeys, RowScores, i
 pub use quorate_models::internal::{JoinedModel, JoinedScore, hide_people};
 pub use quorate_models::internal::{JoinedSchemas, join_schema_files};
 pub use quorate_models::internal::{
-    MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults, find_label_fault,
+    MonthRecord, MonthlyExport, find_export_faults, find_label_fault,
 };
 pub use quorate_models::internal::{VerticalMember, VerticalRequest, choose_quorum, plan_vertical};
 pub use quorate_runtime::internal::key_source::load_store_key;
 
-pub use crate::finding::TableFinding;
-pub use crate::input::data::JobInput;
-pub use crate::input::own_checks::{TableFault, find_table_fault, read_table};
-pub use crate::input::table_check::check_month_table;
-pub use crate::input::trainer::expect_header;
+pub use crate::input::checks::{binds_every_job, check_month_table, find_table_fault};
+pub use crate::input::data::{CheckedInput, JobInput};
+pub use crate::input::job_table::JobTable;
+pub use crate::input::source::expect_header;
 pub use crate::input::worse_model::{SavedModel, WorseModel, save_model};
 pub use crate::party::connecting::PartySettings;
 pub use crate::party::job_end::{JobEnd, LinearEnd, run_to_end};

@@ -9,7 +9,6 @@ pub mod api;
 mod erasure;
 mod error;
 mod event;
-mod finding;
 mod horizontal;
 mod input;
 #[doc(hidden)]
@@ -30,7 +29,9 @@ mod work;
 #[cfg(test)]
 use quorate_models::sample_jobs;
 #[doc(hidden)]
-pub use quorate_models::{learn, numbers, result_file, schema_file, scoring, table, values};
+pub use quorate_models::{
+    export, judge, learn, numbers, result_file, rows, schema_file, score, table, values,
+};
 pub use quorate_runtime::transport;
 #[doc(hidden)]
 pub use quorate_runtime::{
@@ -48,4 +49,4 @@ pub use policy::decision::PolicyChange;
 pub use policy::table_memory;
 pub use quorate_protocols::job::{Manifest, Protection};
 pub use quorate_protocols::model::ModelState;
-pub use trainer::{CsvTrainer, LocalTraining};
+pub use trainer::LocalTraining;

@@ -7,7 +7,6 @@ use quorate_runtime::internal::ThrottledMessage;
 
 use crate::clock::now_ms;
 use crate::event::{Events, PartyEvent};
-use crate::finding::TableFinding;
 
 /// How long a party may be silent before it says what it waits for.
 pub(crate) const SILENCE_MS: u64 = 2_000;
@@ -51,10 +50,10 @@ impl LogThrottle {
         }
     }
 
-    pub(crate) fn say_finding(&self, finding: &TableFinding) {
-        match (finding, self.remarks) {
-            (TableFinding::Remark(remark), Some(tell)) => tell(remark),
-            _ => self.say(&finding.to_event()),
+    pub(crate) fn say_remark(&self, remark: &Remark) {
+        match self.remarks {
+            Some(tell) => tell(remark),
+            None => self.say(&remark.into()),
         }
     }
 

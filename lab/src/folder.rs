@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::Context as _;
+use quorate_files::{BY_UMASK, StagedFile};
 use serde::{Deserialize, Serialize};
 
 use crate::matrix::{Matrix, MatrixRow};
@@ -134,8 +135,9 @@ impl Measurements {
             ("matrix.tex", tables::latex(self)),
         ];
         for (name, text) in files {
-            let (path, new) = (folder.join(name), folder.join("matrix.new"));
-            let written = std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, &path));
+            let path = folder.join(name);
+            let written =
+                StagedFile::beside(&path, BY_UMASK).and_then(|new| new.commit(text.as_bytes()));
             written.with_context(|| format!("cannot write {}", path.display()))?;
         }
         Ok(())

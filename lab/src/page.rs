@@ -5,7 +5,7 @@ use core::fmt::{self, Write as _};
 use std::collections::BTreeSet;
 
 use quorate_crypto::sum::Family;
-use quorate_pages::{Escaped, HtmlTable, bytes, millis, report, section};
+use quorate_pages::{Escaped, Html, HtmlTable, bytes, millis, report, section};
 
 use crate::matrix::{Matrix, MatrixRow, SchemeInfoRow};
 use crate::sum::SumFigures;
@@ -265,7 +265,7 @@ fn render_leakage(schemes: &[SchemeInfoRow]) -> String {
         if !scheme.served {
             html += "<br/><span class=\"bad\">not available in the service</span>";
         }
-        html
+        Html::from_already_escaped(html)
     };
     let table = HtmlTable::new(schemes)
         .heading("", |scheme| &scheme.name)
@@ -319,13 +319,15 @@ fn render_measurements(rows: &[MatrixRow]) -> String {
         .number("round trips", |row| {
             or_dash(row.figures.as_ref().map(|sum| sum.message_rounds.to_string()))
         })
-        .markup("exact", |row| match &row.figures {
-            Some(sum) if sum.exact => "yes".to_owned(),
-            Some(_) => "<span class=\"bad\">no</span>".to_owned(),
-            None => format!(
-                "<span class=\"events none\">{}</span>",
-                Escaped(row.left_out.as_deref().unwrap_or_default())
-            ),
+        .markup("exact", |row| {
+            Html::from_already_escaped(match &row.figures {
+                Some(sum) if sum.exact => "yes".to_owned(),
+                Some(_) => "<span class=\"bad\">no</span>".to_owned(),
+                None => format!(
+                    "<span class=\"events none\">{}</span>",
+                    Escaped(row.left_out.as_deref().unwrap_or_default())
+                ),
+            })
         });
     let summary = "CPU time (ms) and traffic for one participant in each role";
     section("All measurements", format!("<details><summary>{summary}</summary>{table}</details>"))

@@ -13,9 +13,7 @@ pub use crate::judge::choice::gain::{BankScores, Gain, GainFigures, PairedScores
 pub use crate::judge::choice::regression::find_regression;
 pub use crate::judge::choice::trial::{Trial, TrialBank};
 pub use crate::judge::month::labels::find_label_fault;
-pub use crate::judge::month::{
-    MonthFinding, MonthRecord, MonthlyExport, Severity, find_export_faults,
-};
+pub use crate::judge::month::{MonthRecord, MonthlyExport, find_export_faults};
 pub use crate::learn::evaluate::slice_doubts::list_slice_doubts;
 pub use crate::learn::learner::contribute_blocks;
 pub use crate::learn::presets::use_clipped_steps;
@@ -32,7 +30,7 @@ pub use crate::payments::training::{
     plan_in_clear, score_held_out,
 };
 pub use crate::remark::{
-    InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkKind, RemarkLevel,
+    InferenceReport, OmissionCause, OmittedColumn, Remark, RemarkExtent, RemarkKind, RemarkLevel,
 };
 pub use crate::replacing::{create_file, write_beside};
 pub use crate::rows::blocks::RowBlocks;

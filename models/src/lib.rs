@@ -7,26 +7,23 @@
 //! | `table` | reads files into columns |
 //! | `rows` | reads a table as one job sees it |
 //! | `schema_file` | infers and merges schemas |
-//! | `learn` | has a learner for each workload, and the model file |
 //! | `export` | writes ONNX, PMML and SQL |
+//! | `learn` | has a learner for each workload, and the model file |
 //! | `score` | applies a finished model |
 //! | `judge` | runs a bank's checks on its own rows, and adapts a joint model to them |
 //!
-//! No folder imports from a later one, except that the learners describe their models in the types of `export`. `job` reads job
-//! files, and `vertical` and `payments` have the models of FedV and PV4FAD.
-//!
-//! `rows`, `export`, `score` and `judge` are private. Their public items have the released paths below [`learn`] and [`scoring`].
+//! No folder imports from a later one. `job` reads job files, and `vertical` and `payments` have the models of FedV and PV4FAD.
 
 mod cores;
 mod draw;
 mod encoding;
 mod error;
-mod export;
+pub mod export;
 #[doc(hidden)]
 pub mod internal;
 mod invented_banks;
 pub mod job;
-mod judge;
+pub mod judge;
 pub mod learn;
 pub mod numbers;
 mod packed_model;
@@ -35,16 +32,14 @@ mod progress;
 mod remark;
 mod replacing;
 pub mod result_file;
-mod rows;
+pub mod rows;
 #[cfg(any(test, feature = "testkit"))]
 #[path = "sample_jobs_tests.rs"]
 pub mod sample_jobs;
 pub mod schema_file;
-mod score;
+pub mod score;
 mod scratch;
 pub mod table;
 pub mod values;
 pub mod vertical;
 mod words;
-
-pub use score::scoring;

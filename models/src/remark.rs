@@ -1,20 +1,25 @@
-//! Warnings and notes about tables, schemas and jobs. Code decides by a remark's kind, and people
-//! read its text.
+//! Defines the one type that reports on tables, schemas and jobs. Code decides by a remark's kind, and people read its text.
+
+use std::fmt;
 
 use quorate_protocols::text::restore_marks;
 use serde::{Deserialize, Serialize};
 
-/// Whether a remark asks its reader to check something.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// What a remark asks of its reader, from the least to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemarkLevel {
     /// What was decided.
     Note,
     /// What may be wrong.
     Warning,
+    /// What a person must judge before the work goes on.
+    Doubt,
+    /// What must be corrected.
+    Fault,
 }
 
-/// What a remark is about.
+/// What a remark is about. Programs read these names, and a month's record stores them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemarkKind {
@@ -79,8 +84,49 @@ pub enum RemarkKind {
     /// One column alone predicts the target.
     Giveaway,
 
+    /// A table lacks a format or an encoding.
+    Formats,
+    /// An identifier repeats, and no schema file says whether it names the customers.
+    RepeatingIdentifier,
+    /// Most of a column has another sign or size than the schema file says.
+    OtherNumbers,
+    /// Many rows are outside the window of months.
+    OtherMonths,
+    /// The labels seem to be the wrong way round.
+    ReversedLabels,
+
+    // The checks of a monthly export, which `judge::month` lists.
+    BrokenLines,
+    SkippedLines,
+    UnreadableValues,
+    UnusableValues,
+    OtherMonth,
+    CutOff,
+    MissingDays,
+    OtherSize,
+    ChangedMonth,
+    RepeatedRows,
+    OtherSign,
+    LateLabels,
+    EmptyLabels,
+    UnknownLabels,
+    AbsentClass,
+    OtherShare,
+    ShuffledLabels,
+    LeakedLabels,
+    DeniedCases,
+
     /// Anything that no code tells apart.
     Other,
+}
+
+impl fmt::Display for RemarkKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::LeftOut(cause) => cause.serialize(f),
+            plain => plain.serialize(f),
+        }
+    }
 }
 
 /// Why inference makes no feature of a column.
@@ -111,8 +157,17 @@ pub enum OmissionCause {
     UnfitValues,
 }
 
-/// A warning or a note.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// How much of a table a remark is about.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum RemarkExtent {
+    /// A measure of a fault that a bank may have every month.
+    Size(f64),
+    /// The values of a column that a job has no place for, among so many rows.
+    Values { rows: usize, clipped: usize, unknown: usize, missing: usize },
+}
+
+/// What the owner of a table, a schema or a job should know.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Remark {
     pub level: RemarkLevel,
     pub kind: RemarkKind,
@@ -120,14 +175,21 @@ pub struct Remark {
     pub column: Option<String>,
     /// The whole sentence, without the level.
     pub text: String,
+    #[serde(skip)]
+    pub extent: Option<RemarkExtent>,
 }
 
 impl Remark {
+    /// Returns a remark about no single column.
+    #[must_use]
+    pub fn new(level: RemarkLevel, kind: RemarkKind, text: impl Into<String>) -> Self {
+        Self { level, kind, column: None, text: restore_marks(&text.into()), extent: None }
+    }
+
     /// Returns a warning of the kind [`RemarkKind::Other`].
     #[must_use]
     pub fn warning(text: impl Into<String>) -> Self {
-        let (level, kind) = (RemarkLevel::Warning, RemarkKind::Other);
-        Self { level, kind, column: None, text: restore_marks(&text.into()) }
+        Self::new(RemarkLevel::Warning, RemarkKind::Other, text)
     }
 
     /// Returns a note of the kind [`RemarkKind::Other`].
@@ -146,6 +208,15 @@ impl Remark {
     #[must_use]
     pub fn about(self, kind: RemarkKind, column: &str) -> Self {
         Self { kind, column: Some(column.to_owned()), ..self }
+    }
+
+    pub(crate) fn of_size(self, size: f64) -> Self {
+        Self { extent: Some(RemarkExtent::Size(size)), ..self }
+    }
+
+    /// Puts the name of a `place` before the text.
+    pub(crate) fn within(self, place: &str) -> Self {
+        Self { text: format!("{place}: {}", self.text), ..self }
     }
 }
 
@@ -174,7 +245,7 @@ impl OmittedColumn {
 }
 
 /// What the owner of a table should know of the schema that was inferred from it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct InferenceReport {
     pub omitted: Vec<OmittedColumn>,
     /// What was assumed. These can quote cells, rare classes and line numbers.

@@ -8,9 +8,9 @@ use quorate_protocols::json::Hex32;
 use serde_json::Value;
 
 use crate::learn::model_file::ModelFile;
-pub use crate::replacing::replace_file;
 use crate::replacing::write_beside;
 use crate::rows::data::Dataset;
+pub use quorate_files::replace_file;
 
 /// What a file of a result is good for.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -5,13 +5,14 @@ use std::path::Path;
 use std::process::Command;
 
 /// Folders with the code of the programs, relative to this crate.
-const SOURCES: [&str; 15] = [
+const SOURCES: [&str; 17] = [
     "src",
     "../aggregator/src",
     "../authority/src",
     "../src",
     "../../Cargo.lock",
     "../../cli/demo/src",
+    "../../cli/launcher/src",
     "../../cli/src",
     "../../client-sdk/src",
     "../../crypto/src",
@@ -19,6 +20,7 @@ const SOURCES: [&str; 15] = [
     "../../models/kernels/src",
     "../../models/src",
     "../../protocols/src",
+    "../../runtime/files/src",
     "../../runtime/pages/src",
     "../../runtime/src",
 ];

@@ -1,8 +1,10 @@
 //! Feeds changed bytes to the decoder of signed models, with and without a valid signature.
 
 use quorate_client::api::FinalModel;
-use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::plaintext_reference::alone;
+use quorate_client::rows::data::Dataset;
+use quorate_client::schema_file::infer::{Hints, infer_schema};
+use quorate_client::table::Table;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::hybrid_alpha::PROTOCOL_ID;

@@ -6,10 +6,11 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::boost::Booster;
-use quorate_client::learn::data::{Dataset, Table};
-use quorate_client::table::TableOrigin;
+use quorate_client::party::DataSource;
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::{Table, TableOrigin};
 use quorate_client::table_memory::TableMemory;
-use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_client::trainer::{LocalTraining, TableTrainer};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
@@ -24,7 +25,7 @@ use crate::sight::{bytes_under, holds, tapped};
 
 /// A bank's trainer that waits before some rounds until the test lets it go on.
 pub(crate) struct PausedTrainer {
-    pub(crate) trainer: CsvTrainer,
+    pub(crate) trainer: TableTrainer,
     pub(crate) gates: Vec<(u32, TrainingGate)>,
 }
 
@@ -71,7 +72,8 @@ async fn restart_every_role(edition: u8, trees: u32) -> Result<()> {
     let mut running = Vec::new();
     for (party, file) in PARTIES.iter().zip(&files) {
         let gates = if *party == "p2" { gates.to_vec() } else { Vec::new() };
-        let trainer = PausedTrainer { trainer: CsvTrainer::new(name(party), file), gates };
+        let trainer =
+            PausedTrainer { trainer: TableTrainer::new(name(party), file.clone()), gates };
         let party = world.party(party).await?;
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
@@ -81,7 +83,7 @@ async fn restart_every_role(edition: u8, trees: u32) -> Result<()> {
     for place in [0, 1] {
         running[place].abort();
         let _ = (&mut running[place]).await;
-        let trainer = CsvTrainer::new(name(PARTIES[place]), &files[place]);
+        let trainer = TableTrainer::new(name(PARTIES[place]), files[place].clone());
         let party = world.party(PARTIES[place]).await?;
         running[place] = tokio::spawn(async move { party.run(job, trainer).await });
         if place == 0 {
@@ -117,7 +119,7 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
     let spec = BoostSpec { trees: 6, depth: 3, pair_bits: 9, ..BoostSpec::default_for(schema) };
     let job =
         world.create(&JobSpec::of_workload("trees", 3, Workload::Boost(spec.clone()))).await?;
-    let trainer = |place: usize| CsvTrainer::new(name(PARTIES[place]), &files[place]);
+    let trainer = |place: usize| TableTrainer::new(name(PARTIES[place]), files[place].clone());
     let (gate, mut running) = (TrainingGate::default(), Vec::new());
     for (place, party) in PARTIES.iter().enumerate() {
         let gates = if place == 2 { vec![(4, gate.clone())] } else { Vec::new() };
@@ -143,7 +145,13 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
     {
         let mut config = world.config(PARTIES[0])?;
         config.data_set = data_set.map(name);
-        let ran = world.connect(config).await?.run(job, trainer(0).losing(most_lost)).await;
+        let mut source = DataSource::from(files[0].clone());
+        source.most_lost = most_lost;
+        let ran = world
+            .connect(config)
+            .await?
+            .run(job, TableTrainer::new(name(PARTIES[0]), source))
+            .await;
         let error = anyhow::Error::from(ran.err().context(format!("{flag} changed the rows"))?);
         ensure!(format!("{error:#}").contains(flag), "{error:#}");
     }
@@ -155,7 +163,7 @@ async fn a_party_that_restarts_with_other_rows_sends_nothing() -> Result<()> {
 }
 
 /// Sees each training as a manifest whose validation rows follow from their positions, which a dishonest aggregator can write.
-struct PositionalTrainer(CsvTrainer);
+struct PositionalTrainer(TableTrainer);
 
 impl LocalTraining for PositionalTrainer {
     fn contribution(
@@ -187,7 +195,7 @@ async fn a_reordered_file_is_a_change_if_its_order_matters() -> Result<()> {
     let train_by_position = async || {
         let (job, mut running) = (world.create(&spec).await?, Vec::new());
         for (party, file) in PARTIES.iter().zip(&files) {
-            let trainer = PositionalTrainer(CsvTrainer::new(name(party), file));
+            let trainer = PositionalTrainer(TableTrainer::new(name(party), file.clone()));
             let party = world.party(party).await?;
             running.push(tokio::spawn(async move { party.run(job, trainer).await }));
         }
@@ -286,7 +294,8 @@ async fn banks_grow_the_trees_that_one_would_and_show_no_histogram() -> Result<(
     for (party, file) in PARTIES.iter().zip(&files) {
         let mut config = world.config(party)?;
         via.clone_into(&mut config.aggregator);
-        let (party, trainer) = (world.connect(config).await?, CsvTrainer::new(name(party), file));
+        let (party, trainer) =
+            (world.connect(config).await?, TableTrainer::new(name(party), file.clone()));
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
     let (outcome, rounds, model) = ended(running).await?;

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_client::PartyError;
 use quorate_client::api::{FrozenRound, JobSpec, PartyView, PrivacyTable};
 use quorate_client::blob::UploadStart;
-use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_client::trainer::{LocalTraining, TableTrainer};
 use quorate_crypto::merkle::{Hash, leaf_hash};
 use quorate_protocols::job::{JobPackage, Manifest};
 use quorate_protocols::model::ModelState;
@@ -26,7 +26,7 @@ use crate::harness::{
 use crate::hostile::{RawParty, count_upload_bytes, offer_tags};
 
 /// Trains honestly, and from round 2 on moves one weight by seven times the clip.
-struct UnboundedTrainer(CsvTrainer);
+struct UnboundedTrainer(TableTrainer);
 
 impl LocalTraining for UnboundedTrainer {
     fn contribution(
@@ -60,7 +60,7 @@ async fn a_party_beyond_the_clip_is_excluded_and_the_others_go_on() -> Result<()
         let path = dir.path().join(format!("{party}.csv"));
         fs::write(&path, format!("{header}\n{}\n", own.join("\n")))?;
         let id = format!("p{party}");
-        let (connected, trainer) = (world.party(&id).await?, CsvTrainer::new(name(&id), path));
+        let (connected, trainer) = (world.party(&id).await?, TableTrainer::new(name(&id), path));
         running.push(tokio::spawn(async move {
             if party == 0 {
                 connected.run(job, UnboundedTrainer(trainer)).await

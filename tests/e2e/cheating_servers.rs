@@ -8,10 +8,10 @@ use anyhow::{Result, ensure};
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_client::api::JobSpec;
-use quorate_client::learn::data::Dataset;
 use quorate_client::party::Party;
+use quorate_client::rows::data::Dataset;
 use quorate_client::table::Table;
-use quorate_client::trainer::CsvTrainer;
+use quorate_client::trainer::TableTrainer;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::search::checked::Server;
 use quorate_launcher::job::AggregatorClient;
@@ -93,11 +93,9 @@ impl World {
         });
         let job =
             self.services.create(&JobSpec::of_workload(&title, 3, self.workload.clone())).await?;
-        let runs = self
-            .banks
-            .iter()
-            .zip(BANKS)
-            .map(|((party, file), bank)| party.run(job, CsvTrainer::new(name(bank), file)));
+        let runs = self.banks.iter().zip(BANKS).map(|((party, file), bank)| {
+            party.run(job, TableTrainer::new(name(bank), file.clone()))
+        });
         let (mut models, mut failure) = (Vec::new(), None);
         for finished in join_all(runs).await {
             if let Ok(Outcome::Failed(why)) = finished.as_ref().map(|own| &own.outcome) {

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Context as _, Result, ensure};
-use quorate_client::CsvTrainer;
 use quorate_client::api::{JobOutcome, JobSpec, JobStatus};
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats;
 use quorate_client::party::{DataSource, Finished, PartyData, PartyError, PartyEvent};
-use quorate_client::table::TableOrigin;
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::{Table, TableOrigin};
+use quorate_client::trainer::TableTrainer;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::rejection::Code;
 use quorate_protocols::round::aggregator::Outcome;
@@ -482,7 +482,7 @@ async fn a_finished_job_rejects_other_rows() -> Result<()> {
     ensure!(is_done(&banks.take_part(job, &[0], &[]).await?));
     banks.tables[0].pop();
     let party = banks.world.party("bank-0").await?;
-    let ran = party.run(job, CsvTrainer::new(name("bank-0"), banks.file(0)?)).await;
+    let ran = party.run(job, TableTrainer::new(name("bank-0"), banks.file(0)?)).await;
     ensure!(matches!(&ran, Err(PartyError::Config(why)) if why.contains("other rows")), "{ran:?}");
     Ok(())
 }

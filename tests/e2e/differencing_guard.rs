@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::party::{Finished, Party, PartyError};
-use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_client::trainer::{LocalTraining, TableTrainer};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
@@ -32,7 +32,7 @@ fn four(dir: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// A trainer that waits at a gate in one round.
-struct GatedTrainer(CsvTrainer, u32, TrainingGate);
+struct GatedTrainer(TableTrainer, u32, TrainingGate);
 
 impl LocalTraining for GatedTrainer {
     fn contribution(
@@ -72,8 +72,11 @@ async fn tree(
     parties[3].enter(job).await?;
     for (number, (party, file)) in parties.into_iter().zip(files).enumerate() {
         let round = if number == 3 { held } else { u32::MAX };
-        let trainer =
-            GatedTrainer(CsvTrainer::new(party.name().clone(), file), round, gate.clone());
+        let trainer = GatedTrainer(
+            TableTrainer::new(party.name().clone(), file.clone()),
+            round,
+            gate.clone(),
+        );
         running.push(spawn_role(PARTIES[number], async move {
             let finished = party.run(job, trainer).await?;
             Ok((party, finished))

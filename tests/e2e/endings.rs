@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, JobStatus};
 use quorate_client::party::{Finished, PartyError};
 use quorate_client::store::{Batch, Store, StoreError};
-use quorate_client::trainer::CsvTrainer;
+use quorate_client::trainer::TableTrainer;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::ModelSpec;
@@ -61,7 +61,7 @@ pub(crate) async fn train(
     let mut running = Vec::new();
     for (party, table) in PARTIES.iter().zip(tables) {
         let connected = world.party(party).await?;
-        let trainer = CsvTrainer::new(name(party), table);
+        let trainer = TableTrainer::new(name(party), table.clone());
         running.push(tokio::spawn(async move { connected.run(job, trainer).await }));
     }
     Ok(running)

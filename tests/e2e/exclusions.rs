@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Context as _, Result};
 use quorate_client::PartyError;
 use quorate_client::api::{FrozenRound, JobSpec};
-use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_client::trainer::{LocalTraining, TableTrainer};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
@@ -18,7 +18,7 @@ use crate::harness::{Deployment, PATIENCE, get, name};
 
 /// Trains honestly, but moves one weight by seven times the clip from the round `lies_from` on.
 struct LateLiar {
-    honest: CsvTrainer,
+    honest: TableTrainer,
     lies_from: Option<u32>,
 }
 
@@ -70,7 +70,7 @@ async fn count_members(
         fs::write(&path, format!("{header}\n{}\n", own.join("\n")))?;
         let id = format!("p{party}");
         let lies_from = liars.iter().find(|(liar, _)| *liar == party).map(|(_, round)| *round);
-        let trainer = LateLiar { honest: CsvTrainer::new(name(&id), path), lies_from };
+        let trainer = LateLiar { honest: TableTrainer::new(name(&id), path), lies_from };
         let connected = world.party(&id).await?;
         let task = tokio::spawn(async move {
             let finished = connected.run(job, trainer).await;

@@ -9,11 +9,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::JobSpec;
-use quorate_client::learn::data::Table;
-use quorate_client::learn::fit::Fitted;
 use quorate_client::learn::stats;
 use quorate_client::party::{DataSource, Finished, Party, PartyConfig, PartyData};
-use quorate_client::table::{ReadOptions, TableOrigin};
+use quorate_client::rows::fit::Fitted;
+use quorate_client::table::{ReadOptions, Table, TableOrigin};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::workload::{StatsSpec, Workload};
 use rand_chacha::ChaCha20Rng;

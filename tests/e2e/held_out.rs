@@ -5,8 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{Evaluation, FrozenRound, JobOutcome, JobSpec};
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::plaintext_reference::{FrozenSet, plain_sum, replay};
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::Table;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::model::ModelState;

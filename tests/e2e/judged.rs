@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use quorate_client::api::JobSpec;
-use quorate_client::learn::data::{Dataset, Table};
-use quorate_client::learn::evaluate::{counts, wanted::GroupingRule};
-use quorate_client::trainer::CsvTrainer;
+use quorate_client::learn::evaluate::counts;
+use quorate_client::learn::evaluate::wanted::GroupingRule;
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::Table;
+use quorate_client::trainer::TableTrainer;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::workload::{Column, ColumnKind, Schema, Workload};
@@ -60,7 +62,7 @@ async fn banks_judge_a_model_and_show_no_count_of_theirs() -> Result<()> {
         all += &rows(bank);
         let mut config = world.config(party)?;
         via.clone_into(&mut config.aggregator);
-        let (party, trainer) = (world.connect(config).await?, CsvTrainer::new(name(party), file));
+        let (party, trainer) = (world.connect(config).await?, TableTrainer::new(name(party), file));
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
     let (outcome, rounds, model) = ended(running).await?;

@@ -4,9 +4,10 @@ use std::fs;
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{FrozenRound, JobSpec};
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::learner::{Model, learner};
-use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::Table;
+use quorate_client::trainer::{LocalTraining, TableTrainer};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::Contribution;
@@ -17,7 +18,7 @@ use crate::endings::training;
 use crate::harness::{Deployment, PATIENCE, get, name};
 
 /// Trains as all do, and sends weights that would ruin any mean.
-struct PoisoningTrainer(CsvTrainer);
+struct PoisoningTrainer(TableTrainer);
 
 impl LocalTraining for PoisoningTrainer {
     fn contribution(
@@ -51,7 +52,7 @@ async fn a_lying_party_in_one_of_three_groups_does_not_decide_the_model() -> Res
         let path = dir.path().join(format!("{party}.csv"));
         fs::write(&path, format!("{header}\n{}\n", own.join("\n")))?;
         let id = format!("p{party}");
-        let (connected, trainer) = (world.party(&id).await?, CsvTrainer::new(name(&id), path));
+        let (connected, trainer) = (world.party(&id).await?, TableTrainer::new(name(&id), path));
         running.push(tokio::spawn(async move {
             if party == 0 {
                 connected.run(job, PoisoningTrainer(trainer)).await

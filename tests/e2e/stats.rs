@@ -2,8 +2,9 @@
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::JobSpec;
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::stats::{self, Statistics};
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::Table;
 use quorate_protocols::workload::{StatsSpec, Workload};
 
 use crate::endings::{tables, train, training};

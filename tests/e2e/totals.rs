@@ -9,7 +9,7 @@ use quorate_client::identity::StoredIdentity;
 use quorate_client::party::{Party, PartyConfig, PartyError};
 use quorate_client::store::folder::records;
 use quorate_client::store::{Batch, Store};
-use quorate_client::trainer::CsvTrainer;
+use quorate_client::trainer::TableTrainer;
 use quorate_crypto::keys::Identity;
 use quorate_crypto::merkle::Hash;
 use quorate_crypto::tag::Tag;
@@ -352,7 +352,7 @@ async fn a_withheld_sum_makes_no_party_take_an_unconfirmed_model() -> Result<()>
     let job = world.create(&JobSpec::of_workload("trees", 3, Workload::Boost(trees))).await?;
     let mut running = Vec::new();
     for (party, file) in PARTIES.into_iter().zip(&tables(dir.path())?) {
-        let trainer = CsvTrainer::new(name(party), file);
+        let trainer = TableTrainer::new(name(party), file.clone());
         let party =
             connect_behind(&world, party, if party == "p0" { withhold } else { |_| () }).await?;
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
@@ -363,7 +363,7 @@ async fn a_withheld_sum_makes_no_party_take_an_unconfirmed_model() -> Result<()>
     assert_eq!((others?.0, code(cheated.await?)), (Outcome::Done, Some(Code::CheckSlot)));
     crate::harness::unlocked(&world.config("p0")?.store).await?;
     let restarted = connect_behind(&world, "p0", withhold).await?;
-    let trainer = CsvTrainer::new(name("p0"), &tables(dir.path())?[0]);
+    let trainer = TableTrainer::new(name("p0"), tables(dir.path())?[0].clone());
     assert_eq!(code(restarted.run(job, trainer).await), Some(Code::CheckSlot));
     Ok(())
 }

@@ -5,7 +5,7 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{FinalModel, JobSpec};
 use quorate_client::blob::MESSAGE_BYTES_HEADER;
 use quorate_client::store::{Batch, Store};
-use quorate_client::trainer::CsvTrainer;
+use quorate_client::trainer::TableTrainer;
 use quorate_protocols::job::JobPackage;
 use quorate_protocols::round::aggregator::Outcome;
 use quorate_protocols::wire::{decode, encode};
@@ -110,7 +110,8 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
     let (gate, mut running) = (TrainingGate::default(), Vec::new());
     for (party, file) in PARTIES.iter().zip(&files) {
         let gates = if *party == "p2" { vec![(last, gate.clone())] } else { Vec::new() };
-        let trainer = PausedTrainer { trainer: CsvTrainer::new(name(party), file), gates };
+        let trainer =
+            PausedTrainer { trainer: TableTrainer::new(name(party), file.clone()), gates };
         let party = world.party(party).await?;
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
@@ -150,7 +151,8 @@ async fn a_party_that_returns_after_the_erasure_gets_the_same_model() -> Result<
 
     let rejoin = async |world: &Deployment, own: &str| {
         unlocked(&world.config(own)?.store).await?;
-        let (party, trainer) = (world.party(own).await?, CsvTrainer::new(name(own), &files[0]));
+        let (party, trainer) =
+            (world.party(own).await?, TableTrainer::new(name(own), files[0].clone()));
         ended(vec![tokio::spawn(async move { party.run(job, trainer).await })]).await
     };
     let tags = get(format!("{url}/model/tags")).await?.bytes().await?;

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, RoundReport};
 use quorate_client::party::PartyError;
 use quorate_client::table_memory::TableMemory;
-use quorate_client::trainer::{CsvTrainer, LocalTraining};
+use quorate_client::trainer::{LocalTraining, TableTrainer};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::model::ModelState;
 use quorate_protocols::payload::{Contribution, TRIM_WORDS};
@@ -66,7 +66,7 @@ async fn short_vectors_give_the_trees_of_full_ones() -> Result<()> {
 
 /// A bank's trainer that lists the rounds that it computes, and may misbehave in [`ROUND`].
 struct WatchedTrainer {
-    trainer: CsvTrainer,
+    trainer: TableTrainer,
     rounds: Arc<Mutex<Vec<u32>>>,
     fault: Option<TrainerFault>,
 }
@@ -81,7 +81,7 @@ enum TrainerFault {
 
 impl WatchedTrainer {
     fn new(place: usize, files: &[PathBuf], fault: Option<TrainerFault>) -> Self {
-        let trainer = CsvTrainer::new(name(PARTIES[place]), &files[place]);
+        let trainer = TableTrainer::new(name(PARTIES[place]), files[place].clone());
         Self { trainer, rounds: Arc::default(), fault }
     }
 }
@@ -164,7 +164,8 @@ async fn a_party_that_restarts_before_its_upload_sends_only_the_same_values() ->
             via.clone_into(&mut config.aggregator);
             gates.push((ROUND, gate.clone()));
         }
-        let trainer = PausedTrainer { trainer: CsvTrainer::new(name(party), file), gates };
+        let trainer =
+            PausedTrainer { trainer: TableTrainer::new(name(party), file.clone()), gates };
         let party = world.connect(config).await?;
         running.push(tokio::spawn(async move { party.run(job, trainer).await }));
     }
@@ -221,7 +222,7 @@ fn a_further_attempt_gets_the_same_values_after_a_restart_with_reordered_rows() 
         let (steady, steady_rounds) = start(1).await?;
         let (late, gate) = (world.party("p2").await?, TrainingGate::default());
         let (trainer, gates) =
-            (CsvTrainer::new(name("p2"), &files[2]), vec![(ROUND, gate.clone())]);
+            (TableTrainer::new(name("p2"), files[2].clone()), vec![(ROUND, gate.clone())]);
         let late =
             tokio::spawn(async move { late.run(job, PausedTrainer { trainer, gates }).await });
         let url = format!("{}/v1/jobs/{job}", world.aggregator.url());

@@ -7,10 +7,10 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, Result, bail, ensure};
 use quorate_client::accountant::Accountant;
 use quorate_client::api::{JobOutcome, JobSpec};
-use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::party::{PartyError, VerticalFinished};
 use quorate_client::store::{Store, folder};
+use quorate_client::table::Table;
 use quorate_client::{PolicyChange, Protection};
 use quorate_crypto::dp::account::{epsilon_zcdp, rho_of_sigma, sigma_for_zcdp};
 use quorate_crypto::merkle::Hash;
@@ -209,6 +209,8 @@ async fn three_parties_train_over_their_columns_and_score_rows() -> Result<()> {
     assert_eq!(world.status(job).await?.opened, 13);
     assert_eq!((ended[&1].batches, ended[&2].batches), (12, 12));
     assert_eq!(world.count("batch.burned").await?, 0);
+    // Each passive party uploads one message for a batch, and the label holder none.
+    assert_eq!(world.count("party.submitted").await?, 2 * 13);
     // Nothing of the ciphertexts is left.
     let blobs = world.aggregator_blobs().join(job.to_string());
     until(async || !blobs.join("up").exists()).await?;

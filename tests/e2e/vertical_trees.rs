@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use anyhow::Result;
 use quorate_client::api::{Hex32, JobSpec};
-use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::party::{PartyError, VerticalTreesFinished};
 use quorate_client::store::{Batch, Store};
+use quorate_client::table::Table;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::rejection::Code;

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobOutcome, JobSpec, PrivacyTable};
 use quorate_client::party::{DataSource, PartyConfig, PartyData};
 use quorate_client::table::{Table, TableOrigin};
-use quorate_client::trainer::{CsvTrainer, LocalTraining as _};
+use quorate_client::trainer::{LocalTraining as _, TableTrainer};
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::{AuthorityKey, Manifest};
@@ -257,9 +257,12 @@ async fn run(world: &Deployment, file: &str, spec: &JobSpec, odd: &str) -> Resul
         let party = world.connect(PartyConfig { data_set, ..config }).await?;
         running.push(tokio::spawn(async move {
             let data = party.bring(job, DataSource::from(TableOrigin::File(path))).await?;
-            let PartyData::Rounds(trainer) = data else { anyhow::bail!("a table is expected") };
             // A sum may be void.
-            let ended = party.run(job, *trainer).await;
+            let ended = match data {
+                PartyData::Rounds(trainer) => party.run(job, *trainer).await,
+                PartyData::Vectors(trainer) => party.run(job, *trainer).await,
+                _ => anyhow::bail!("a table or vectors are expected"),
+            };
             party.close().await;
             anyhow::Ok(ended.is_ok())
         }));
@@ -308,7 +311,7 @@ async fn compare_worlds(odd_tables: usize) -> Result<()> {
 fn given(job: &Manifest, text: &str, states: &[ModelState]) -> Result<Vec<(u64, Vec<i64>)>> {
     let bytes = text.as_bytes().to_vec();
     let origin = TableOrigin::Program(Arc::new(move |options| Table::parse_with(&bytes, options)));
-    let mut trainer = CsvTrainer::of(name("p"), origin);
+    let mut trainer = TableTrainer::new(name("p"), origin);
     let rounds = (0..).zip(states).map(|(round, state)| {
         let given = trainer.contribution(job, round, state)?;
         Ok((given.rows, given.body.clone()))

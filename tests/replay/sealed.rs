@@ -6,10 +6,10 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use quorate_client::api::JobSpec;
-use quorate_client::learn::data::Dataset;
 use quorate_client::party::Party;
+use quorate_client::rows::data::Dataset;
 use quorate_client::table::Table;
-use quorate_client::trainer::{Contribution, CsvTrainer, LocalTraining};
+use quorate_client::trainer::{Contribution, LocalTraining, TableTrainer};
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::aggregator::Outcome;
@@ -62,7 +62,7 @@ fn table(name: &str) -> String {
 }
 
 /// Hides the party's memory of tables from a trainer, because that memory needs a thread of its own.
-pub(crate) struct WithoutMemory(pub(crate) CsvTrainer);
+pub(crate) struct WithoutMemory(pub(crate) TableTrainer);
 
 impl LocalTraining for WithoutMemory {
     fn contribution(
@@ -80,7 +80,7 @@ pub(crate) async fn train(party: &Party, job: Hash, folder: &Path) -> Result<()>
     let file = folder.join(format!("{}.csv", party.name()));
     std::fs::write(&file, table(party.name().as_str()))?;
     let finished =
-        party.run(job, WithoutMemory(CsvTrainer::new(party.name().clone(), file))).await?;
+        party.run(job, WithoutMemory(TableTrainer::new(party.name().clone(), file))).await?;
     ensure!(finished.outcome == Outcome::Done, "{:?}", finished.outcome);
     let (workload, rows, mut tables) = (workload(), Vec::from_iter(0..ROWS), BTreeMap::new());
     for name in ["p0", "p1", "p2"] {

@@ -19,7 +19,10 @@ use zeroize::Zeroizing;
 use crate::journal::{QueryJournal, write_new};
 use crate::parameters::{DIMENSION, PARAMETERS, modulus};
 use crate::table::Answers;
-use crate::wire::{AskedAccount, Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes, half, side_byte, take, words};
+use crate::wire::{
+    AskedAccount, Header, KeyId, MessageKind, QueryId, asked_accounts, exact, flag_answer_bytes,
+    half, side_byte, take, words,
+};
 
 const TAG_KEY_FILE: &str = "tag.key";
 const JOURNAL_FILE: &str = "answered";

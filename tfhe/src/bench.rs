@@ -10,7 +10,7 @@ use quorate_client::clock::os_rng;
 use quorate_models::payments::bank::AccountBook;
 use quorate_models::payments::generate::{PaymentsSpec, SyntheticPayments};
 use quorate_models::payments::record::Payment;
-use quorate_models::payments::twin::{PlainCounts, Sample, forest_spec, self};
+use quorate_models::payments::twin::{self, PlainCounts, Sample, forest_spec};
 use quorate_protocols::pv4fad::Side;
 use quorate_protocols::pv4fad::forest::{LeafScores, ONE};
 use quorate_tfhe::bank::{BankLimits, TfheBank};

@@ -16,8 +16,25 @@ use syn::{Attribute, Item, ItemMod, ItemUse, UseTree, Visibility};
 type CratePath = Vec<String>;
 
 /// The folders of `models`, in the order in which a table passes through them.
-const MODEL_FOLDERS: [&str; 7] =
-    ["table", "rows", "schema_file", "learn", "export", "score", "judge"];
+pub(crate) const MODEL_FOLDERS: [&str; 7] =
+    ["table", "rows", "schema_file", "export", "learn", "score", "judge"];
+
+/// The floors of `client-sdk`, from the lowest.
+pub(crate) const PARTY_FLOORS: [&str; 13] = [
+    "error",
+    "work",
+    "event",
+    "log_throttle",
+    "records",
+    "erasure",
+    "peers",
+    "policy",
+    "input",
+    "horizontal",
+    "vertical",
+    "payments",
+    "party",
+];
 
 /// One source file.
 #[derive(Debug, Default)]
@@ -48,12 +65,12 @@ pub(crate) fn check(root: &Path, apart: FolderBoundary) -> Result<Vec<String>> {
     Ok(circles(&read_crate(root)?, apart))
 }
 
-/// Returns every import from a later one of the [folders of `models`](MODEL_FOLDERS), whose sources are in `root`.
+/// Returns every import from a later one of the `folders` of the crate whose sources are in `root`.
 ///
 /// # Errors
 /// When a source cannot be read, or there is none.
-pub(crate) fn check_model_folders(root: &Path) -> Result<Vec<String>> {
-    Ok(list_later_imports(&read_crate(root)?))
+pub(crate) fn check_order(root: &Path, folders: &[&str]) -> Result<Vec<String>> {
+    Ok(list_later_imports(&read_crate(root)?, folders))
 }
 
 fn read_crate(root: &Path) -> Result<BTreeMap<CratePath, Module>> {
@@ -65,10 +82,10 @@ fn read_crate(root: &Path) -> Result<BTreeMap<CratePath, Module>> {
     Ok(modules)
 }
 
-fn list_later_imports(modules: &BTreeMap<CratePath, Module>) -> Vec<String> {
+fn list_later_imports(modules: &BTreeMap<CratePath, Module>, folders: &[&str]) -> Vec<String> {
     let find_place = |name: &CratePath| {
         let folder = name.first()?;
-        MODEL_FOLDERS.iter().position(|listed| listed == folder)
+        folders.iter().position(|listed| listed == folder)
     };
     let mut findings = Vec::new();
     for (name, module) in modules {
@@ -77,10 +94,7 @@ fn list_later_imports(modules: &BTreeMap<CratePath, Module>) -> Vec<String> {
             continue;
         }
         for used in module.uses.iter().filter_map(|path| home(modules, path, 8)) {
-            let is_later = find_place(&used).is_some_and(|used_place| used_place > place);
-            // The released `ModelFile::export` needs the formats, which know no learner.
-            let is_allowed = name[0] == "learn" && is_later && used[0] == "export";
-            if is_later && !is_allowed {
+            if find_place(&used).is_some_and(|used_place| used_place > place) {
                 let file = module.path.display();
                 findings.push(format!("{file} imports from the later folder {}", used[0]));
             }
@@ -336,8 +350,20 @@ mod tests {
             ("export", "pub struct Sql;"),
             ("judge", "use crate::rows::Rows; pub struct Gain;"),
         ];
-        let findings = list_later_imports(&parse_all(&files));
+        let findings = list_later_imports(&parse_all(&files), &MODEL_FOLDERS);
         assert_eq!(findings, ["rows imports from the later folder judge"]);
+    }
+
+    #[test]
+    fn a_floor_of_the_party_imports_only_from_lower_ones() {
+        let files = [
+            ("", "mod peers; mod policy; mod party;"),
+            ("peers", "pub struct Peers;"),
+            ("policy", "use crate::party::Party; use crate::peers::Peers;"),
+            ("party", "use crate::peers::Peers; pub struct Party;"),
+        ];
+        let findings = list_later_imports(&parse_all(&files), &PARTY_FLOORS);
+        assert_eq!(findings, ["policy imports from the later folder party"]);
     }
 
     const ROOT: (&str, &str) = ("", "pub mod a; pub mod b;");

@@ -7,7 +7,8 @@ use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
 
 /// The crates in order: each may use those before it, no other may be used by them.
-const LAYERS: [&str; 15] = [
+const LAYERS: [&str; 16] = [
+    "quorate-files",
     "quorate-kernels",
     "quorate-crypto",
     "quorate-protocols",

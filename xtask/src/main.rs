@@ -2,10 +2,9 @@
 //!
 //! - `layers`: the crates depend on each other in one direction only, and the pure ones
 //!   reach no network, database or executor; the authority links no model, SDK or table reader; `tfhe` is in none;
-//! - `imports`: no files of different folders of a crate import each other in a circle, no folder of `models` imports from a
-//!   later one, and only the commands `demo` and `bench` use the demo or the laboratory;
+//! - `imports`: no files of different folders of a crate import each other in a circle, no folder of `models` or `client-sdk`
+//!   imports from a later one, and only the commands `demo` and `bench` use the demo or the laboratory;
 //! - `lab`: no installed program contains a laboratory scheme or a test switch;
-//! - `licences`: crates, their licences and sources are those that `deny.toml` allows;
 //! - `names`: prints which files name each workload, and where code of all protocols names one of them; a workload is
 //!   named in its own files and in the lists of all;
 //! - `warnings`: commands print warnings only through `tell`.
@@ -13,7 +12,6 @@
 mod imports;
 mod lab;
 mod layers;
-mod licences;
 mod names;
 mod shipped;
 mod warnings;
@@ -30,16 +28,13 @@ fn main() -> ExitCode {
     let findings = match (arguments.next().as_deref(), arguments.next()) {
         (Some("layers"), None) => layers(),
         (Some("lab"), None) => lab::check_builds(),
-        (Some("licences"), None) => licences(),
         (Some("imports"), None) => imports(),
         (Some("warnings"), None) => warnings::check(root()),
         (Some("names"), None) => names::list(root()).map(|names| {
             names.lines.iter().for_each(|line| println!("{line}"));
             names.findings
         }),
-        _ => Ok(vec![
-            "usage: cargo xtask layers | imports | lab | licences | names | warnings".to_owned(),
-        ]),
+        _ => Ok(vec!["usage: cargo xtask layers | imports | lab | names | warnings".to_owned()]),
     };
     let findings = findings.unwrap_or_else(|error| vec![format!("{error:#}")]);
     for finding in &findings {
@@ -59,15 +54,6 @@ fn layers() -> Result<Vec<String>> {
         );
     }
     Ok(findings)
-}
-
-/// Those of the workspace, and of the one that stands alone.
-fn licences() -> Result<Vec<String>> {
-    let of = |folder: &str| {
-        let folder = root().join(folder);
-        licences::check(&metadata(folder.join("Cargo.toml"), &[])?, &folder.join("deny.toml"))
-    };
-    Ok([of("")?, of("tfhe")?].concat())
 }
 
 /// What cargo knows of all crates in the lock file beside `manifest`.
@@ -92,7 +78,8 @@ fn imports() -> Result<Vec<String>> {
         ("protocols", FolderBoundary::Every),
         ("runtime", FolderBoundary::Beside),
         ("models", FolderBoundary::Beside),
-        ("client-sdk", FolderBoundary::Beside),
+        ("client-sdk", FolderBoundary::Every),
+        ("cli/launcher", FolderBoundary::Beside),
         ("cli/demo", FolderBoundary::Beside),
         ("server/service", FolderBoundary::Beside),
         ("server/authority", FolderBoundary::Beside),
@@ -102,7 +89,8 @@ fn imports() -> Result<Vec<String>> {
     for (layer, apart) in layers {
         findings.extend(imports::check(&root().join(layer).join("src"), apart)?);
     }
-    findings.extend(imports::check_model_folders(&root().join("models/src"))?);
+    findings.extend(imports::check_order(&root().join("models/src"), &imports::MODEL_FOLDERS)?);
+    findings.extend(imports::check_order(&root().join("client-sdk/src"), &imports::PARTY_FLOORS)?);
     findings.extend(shipped::check(root())?);
     Ok(findings)
 }

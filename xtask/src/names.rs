@@ -82,6 +82,7 @@ pub(crate) fn sources(root: &Path) -> Result<BTreeMap<String, String>> {
         "server/service/src",
         "server/authority/src",
         "server/aggregator/src",
+        "cli/launcher/src",
         "cli/src",
         "server/src",
     ] {

@@ -9,8 +9,8 @@ use crate::names::sources;
 /// The crates that only show and measure the product.
 const SHOWCASES: [&str; 2] = ["quorate_demo", "quorate_lab"];
 
-/// The files that may name them: the list of commands, and the crates of the program.
-const ALLOWED: [&str; 2] = ["cli/src/lib.rs", "server/src/lib.rs"];
+/// The files that may name them: the list of commands, the command `demo`, and the crates of the program.
+const ALLOWED: [&str; 3] = ["cli/src/lib.rs", "cli/src/train/demo.rs", "server/src/lib.rs"];
 
 /// Returns every other file that names them.
 ///

@@ -10,10 +10,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use quorate_client::learn::data::Dataset;
 use quorate_client::learn::learner::{Learner, Model, RoundInput, contribute, learner};
 use quorate_client::learn::plaintext_reference::FrozenSet;
 use quorate_client::learn::train::features::draft_scaling;
+use quorate_client::rows::data::Dataset;
 use quorate_client::table::ReadOptions;
 use quorate_crypto::bound::{Sketcher, is_within_bound};
 use quorate_crypto::keys::Identity;

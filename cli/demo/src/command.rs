@@ -7,6 +7,7 @@ use anyhow::bail;
 use quorate_protocols::job::Protection;
 use quorate_protocols::workload::{VerticalModel, VerticalTrees};
 
+use crate::staged::StagedDemo;
 use crate::table_args::TableArgs;
 use crate::{DemoModel, RoundsOptions, attacks, payments, plain, threshold, vertical};
 
@@ -101,9 +102,6 @@ pub struct DemoArgs {
     /// A single upload of each party's columns for all batches (fedv).
     #[arg(long)]
     static_features: bool,
-    /// Comparison with the cost of other schemes for the same batch, as measured by `quorate-benches` (fedv).
-    #[arg(long, value_name = "FILE.json")]
-    compare: Option<PathBuf>,
     /// Number of banks. The default is 5 (pv4fad).
     #[arg(long)]
     banks: Option<u32>,
@@ -137,10 +135,10 @@ pub struct DemoArgs {
     /// Delta at which that epsilon is stated (threshold).
     #[arg(long)]
     delta: Option<f64>,
-    /// Number of seeds for the simulated noise in each reported mean. The default is 5 (threshold, fedv).
+    /// Number of seeds for the simulated noise in each reported mean. The default is 5 (threshold).
     #[arg(long)]
     seeds: Option<u64>,
-    /// Simulation of only the requested epsilon and number of parties (threshold, fedv).
+    /// Simulation of only the requested epsilon and number of parties (threshold).
     #[arg(long)]
     no_sweep: bool,
     /// Poisoning attack on a neural network to simulate instead, with and without defences. By default 2 of 15 parties
@@ -164,20 +162,22 @@ pub struct DemoArgs {
     keep: bool,
 }
 
-/// Runs the command.
+/// Runs a demo, or only stages one that `quorate train`'s launcher runs.
 ///
 /// # Errors
 /// When anything the demo promises did not hold, or options do not go together.
-pub async fn run(args: DemoArgs) -> anyhow::Result<()> {
+pub async fn run(args: DemoArgs) -> anyhow::Result<Option<StagedDemo>> {
     start(args).await
 }
 
 /// Boxes the future, so that it is compiled in this crate and not again in each caller.
-fn start(args: DemoArgs) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + Send>> {
+fn start(
+    args: DemoArgs,
+) -> Pin<Box<dyn Future<Output = anyhow::Result<Option<StagedDemo>>> + Send>> {
     Box::pin(dispatch(args))
 }
 
-async fn dispatch(args: DemoArgs) -> anyhow::Result<()> {
+async fn dispatch(args: DemoArgs) -> anyhow::Result<Option<StagedDemo>> {
     let protocol = if args.vertical { Protocol::Fedv } else { args.protocol };
     if args.attack.is_some() || protocol != Protocol::HybridAlpha {
         let protections = [("--sealed", args.sealed), ("--exact", args.exact)];
@@ -185,13 +185,13 @@ async fn dispatch(args: DemoArgs) -> anyhow::Result<()> {
     }
     if let Some(attack) = args.attack {
         let run = if args.all_defences { attacks::compare } else { attacks::run };
-        return run(&under_attack(args, attack)?);
+        return run(&under_attack(args, attack)?).map(|()| None);
     }
     match protocol {
-        Protocol::Fedv => vertical::run(&over_columns(args)?).await,
-        Protocol::HybridAlpha => crate::rounds::run(&hybrid_alpha(args)?).await,
-        Protocol::Pv4fad => payments::run(&on_payments(args)?).await,
-        Protocol::Threshold => threshold::run(&with_noise(args)?).await,
+        Protocol::Fedv => vertical::stage(over_columns(args)?).map(Some),
+        Protocol::HybridAlpha => crate::rounds::run(&hybrid_alpha(args)?).await.map(|()| None),
+        Protocol::Pv4fad => payments::stage(&on_payments(args)?).map(Some),
+        Protocol::Threshold => threshold::run(&with_noise(args)?).await.map(|()| None),
     }
 }
 
@@ -339,11 +339,8 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
         Some(AnyModel::Svm) => VerticalModel::Svm,
         Some(AnyModel::Linear) => VerticalModel::Linear,
         Some(AnyModel::Boost) => {
-            let linear = [
-                ("--epochs", args.epochs.is_some()),
-                ("--static-features", args.static_features),
-                ("--compare", args.compare.is_some()),
-            ];
+            let linear =
+                [("--epochs", args.epochs.is_some()), ("--static-features", args.static_features)];
             refuse(&linear, "remove it, because it applies only to linear models")?;
             VerticalModel::Boost(VerticalTrees::default())
         }
@@ -370,12 +367,9 @@ fn over_columns(args: DemoArgs) -> anyhow::Result<vertical::VerticalOptions> {
         epochs: args.epochs,
         epsilon,
         static_features: args.static_features,
-        seeds: args.seeds.unwrap_or(5),
         seed: args.seed,
         fold: args.fold,
         faults: !args.no_faults,
-        sweep: !args.no_sweep,
-        compare: args.compare,
         json: args.json,
         out: args.out,
         keep: args.keep,
@@ -415,14 +409,13 @@ fn on_payments(args: DemoArgs) -> anyhow::Result<payments::PaymentsOptions> {
 }
 
 /// Options that only vertical training has, and whether they were given.
-fn columns_only(args: &DemoArgs) -> [(&'static str, bool); 6] {
+fn columns_only(args: &DemoArgs) -> [(&'static str, bool); 5] {
     [
         ("--blocks", args.blocks.is_some()),
         ("--epochs", args.epochs.is_some()),
         ("--label-epsilon", args.label_epsilon.is_some()),
         ("--labels-visible", args.labels_visible),
         ("--static-features", args.static_features),
-        ("--compare", args.compare.is_some()),
     ]
 }
 

@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use quorate_client::internal::invent_tables;
-use quorate_client::learn::data::{Dataset, Hints, Inferred, LeftOut, Table, infer, infer_columns};
 use quorate_client::learn::portfolio;
-use quorate_client::learn::split::{PartySplit, hold_out, share_out};
 use quorate_client::learn::sweep::party_name;
-use quorate_client::table::ReadOptions;
+use quorate_client::rows::data::Dataset;
+use quorate_client::rows::split::{PartySplit, hold_out, share_out};
+use quorate_client::schema_file::infer::{Hints, Inferred, LeftOut, infer, infer_columns};
+use quorate_client::table::{ReadOptions, Table};
 use quorate_protocols::workload::{Column, ColumnKind, Schema};
 
 /// The data set of demos that train one model on amounts.

@@ -91,7 +91,7 @@ fn clear(out: &Path) -> std::io::Result<()> {
         if store.join(quorate_client::store::DATABASE).is_file() {
             std::fs::remove_dir_all(store)?;
         }
-        for file in ["log.txt", "data.csv", "replay.json", "scores.csv"] {
+        for file in ["log.txt", "data.csv", "model.json", "replay.json", "scores.csv"] {
             gone(std::fs::remove_file(dir.join(file)))?;
         }
         // Somebody else's files keep their folder.

@@ -5,18 +5,19 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use quorate_client::api::JobSpec;
+use quorate_launcher::faults::FaultSchedule;
 use quorate_launcher::fleet::Fleet;
 use quorate_launcher::job::{AggregatorClient, Followed};
 
-use crate::faults::FaultSchedule;
 use crate::folder::{prepare_folder, remove_stores};
 
 /// One run of a demo.
-pub(crate) struct DemoHarness {
+#[derive(Debug)]
+pub struct DemoHarness {
     /// This program, which also runs every service and party.
-    pub(crate) program: PathBuf,
+    pub program: PathBuf,
     /// The output folder, as an absolute path.
-    pub(crate) out: PathBuf,
+    pub out: PathBuf,
     keeps_stores: bool,
     start: Instant,
 }
@@ -29,7 +30,8 @@ impl DemoHarness {
         Ok(Self { program, out, keeps_stores: keep, start: Instant::now() })
     }
 
-    pub(crate) fn elapsed(&self) -> Duration {
+    #[must_use]
+    pub fn elapsed(&self) -> Duration {
         self.start.elapsed()
     }
 
@@ -58,10 +60,10 @@ impl DemoHarness {
     }
 
     /// Removes the stores unless the user keeps them, and then checks the results with `judge`.
-    pub(crate) fn finish(
-        self,
-        judge: impl FnOnce(&Path) -> anyhow::Result<()>,
-    ) -> anyhow::Result<()> {
+    ///
+    /// # Errors
+    /// When a store cannot be removed, or the error of `judge`.
+    pub fn finish(self, judge: impl FnOnce(&Path) -> anyhow::Result<()>) -> anyhow::Result<()> {
         if !self.keeps_stores {
             remove_stores(&self.out)?;
         }

@@ -7,12 +7,11 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_client::api::{JobOutcome, JobStatus, RoundReport};
+use quorate_launcher::faults::FaultSchedule;
 use quorate_launcher::fleet::Fleet;
 use quorate_launcher::job::{self, Followed, WatchedRound};
 use quorate_protocols::job::Manifest;
 use quorate_protocols::round::messages::RoundOpen;
-
-use crate::faults::FaultSchedule;
 
 /// How often the job is looked at.
 const LOOK: Duration = Duration::from_millis(20);
@@ -53,27 +52,6 @@ pub(crate) fn progress(length: u64, template: &str) -> anyhow::Result<ProgressBa
     Ok(bar)
 }
 
-/// A job as [`follow`] looks at it.
-pub(crate) trait WatchedJob {
-    /// Template of the progress bar.
-    const BAR: &'static str;
-
-    /// Heading of the lines of [`WatchedJob::look`].
-    fn header(&self) -> String;
-
-    /// How much of [`JobStatus::opened`] there will be, as far as it is known.
-    fn length(&self) -> u64;
-
-    /// One look at the job: where it stands, and lines about what is new.
-    async fn look(&mut self, fleet: &Fleet) -> anyhow::Result<(JobStatus, Vec<String>)>;
-
-    /// Whether all that was opened has been written down.
-    fn complete(&self, status: &JobStatus) -> bool;
-
-    /// Notes a happening.
-    fn happened(&mut self, sentence: String);
-}
-
 /// Follows the job to its end, makes faults happen and prints a line per round.
 /// Gives up after `stall` without any progress.
 ///
@@ -86,28 +64,16 @@ pub(crate) async fn watch(
     course: &mut impl Chronicle,
     stall: Duration,
 ) -> anyhow::Result<()> {
-    let mut sums = SumsJob { followed, course, waiting: VecDeque::new() };
-    follow(fleet, faults, &mut sums, stall).await
-}
-
-/// As [`watch`], for jobs of any kind.
-///
-/// # Errors
-/// As [`watch`].
-pub(crate) async fn follow<W: WatchedJob>(
-    fleet: &mut Fleet,
-    faults: &mut FaultSchedule,
-    watched: &mut W,
-    stall: Duration,
-) -> anyhow::Result<()> {
-    let bar = progress(watched.length(), W::BAR)?;
-    bar.suspend(|| println!("\n{}", watched.header()));
+    let rounds = followed.manifest().workload.rounds();
+    let bar = progress(rounds.into(), "round {pos}/{len} [{bar:32}] {msg} {elapsed}")?;
+    bar.suspend(|| println!("\n{}", course.header()));
+    let mut waiting = VecDeque::new();
     let mut last: Option<JobStatus> = None;
     let begun = Instant::now();
     let (mut moved, mut said) = (begun, begun);
     loop {
         fleet.check()?;
-        match watched.look(fleet).await {
+        match look(fleet, followed, course, &mut waiting).await {
             Ok((status, lines)) => {
                 for line in lines {
                     bar.suspend(|| println!("{line}"));
@@ -117,16 +83,15 @@ pub(crate) async fn follow<W: WatchedJob>(
                     println!("       {}, {} s so far", status.phase, begun.elapsed().as_secs());
                     said = Instant::now();
                 }
-                bar.set_length(watched.length());
                 bar.set_position(u64::from(status.opened));
                 bar.set_message(status.phase.to_string());
                 match &status.outcome {
                     None => {
                         for sentence in faults.step(&status, fleet).await? {
-                            watched.happened(sentence);
+                            course.happened(sentence);
                         }
                     }
-                    Some(JobOutcome::Done) if watched.complete(&status) => break,
+                    Some(JobOutcome::Done) if course.rounds() == status.opened => break,
                     Some(JobOutcome::Done) => {}
                     Some(JobOutcome::Cancelled) => bail!("the job was cancelled"),
                     Some(JobOutcome::Failed { code, detail }) => {
@@ -156,45 +121,22 @@ pub(crate) async fn follow<W: WatchedJob>(
     Ok(())
 }
 
-/// A job of opened sums.
-struct SumsJob<'a, C> {
-    followed: &'a mut Followed,
-    course: &'a mut C,
-    /// Rounds that have no line yet.
-    waiting: VecDeque<WatchedRound>,
-}
-
-impl<C: Chronicle> WatchedJob for SumsJob<'_, C> {
-    const BAR: &'static str = "round {pos}/{len} [{bar:32}] {msg} {elapsed}";
-
-    fn header(&self) -> String {
-        self.course.header()
-    }
-
-    fn length(&self) -> u64 {
-        u64::from(self.followed.manifest().workload.rounds())
-    }
-
-    async fn look(&mut self, fleet: &Fleet) -> anyhow::Result<(JobStatus, Vec<String>)> {
-        let Self { followed, course, waiting } = self;
-        waiting.extend(followed.opened().await?);
-        let status = followed.status().await?;
-        course.saw(&status, followed.open_round());
-        let mut lines = Vec::new();
-        if !waiting.is_empty() {
-            let report = followed.report().await?;
-            while let Some(round) = waiting.pop_front() {
-                lines.push(course.add(followed.manifest(), &round, &report, fleet)?);
-            }
+/// Returns where the job stands, and a line for each round that has opened. `waiting` keeps the rounds that have no line yet.
+async fn look(
+    fleet: &Fleet,
+    followed: &mut Followed,
+    course: &mut impl Chronicle,
+    waiting: &mut VecDeque<WatchedRound>,
+) -> anyhow::Result<(JobStatus, Vec<String>)> {
+    waiting.extend(followed.opened().await?);
+    let status = followed.status().await?;
+    course.saw(&status, followed.open_round());
+    let mut lines = Vec::new();
+    if !waiting.is_empty() {
+        let report = followed.report().await?;
+        while let Some(round) = waiting.pop_front() {
+            lines.push(course.add(followed.manifest(), &round, &report, fleet)?);
         }
-        Ok((status, lines))
     }
-
-    fn complete(&self, status: &JobStatus) -> bool {
-        self.course.rounds() == status.opened
-    }
-
-    fn happened(&mut self, sentence: String) {
-        self.course.happened(sentence);
-    }
+    Ok((status, lines))
 }

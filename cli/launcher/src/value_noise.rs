@@ -6,6 +6,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use quorate_client::api::Hex32;
+use quorate_client::identity::StoredIdentity;
+use quorate_client::learn::plaintext_reference::replay_opened;
+use quorate_client::rows::data::Dataset;
+use quorate_client::store::StoreOptions;
 use quorate_crypto::search::NodeNoise;
 use quorate_crypto::sum::Label;
 use quorate_protocols::job::Manifest;
@@ -14,11 +19,6 @@ use quorate_protocols::sealed::{derive_noise, open_in_clear};
 use quorate_runtime::internal::inspect_store;
 
 use super::job::AggregatorClient;
-use quorate_client::api::Hex32;
-use quorate_client::identity::StoredIdentity;
-use quorate_client::learn::data::Dataset;
-use quorate_client::learn::plaintext_reference::replay_opened;
-use quorate_client::store::StoreOptions;
 
 /// The noise of each node in each round.
 pub type ValueNoise = Vec<Vec<NodeNoise>>;

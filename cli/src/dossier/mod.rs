@@ -75,13 +75,13 @@ impl Dossier {
     }
 
     pub(super) fn to_html(&self) -> String {
-        page::html(self)
+        page::render(self)
     }
 }
 
 /// Returns the report of `quorate verify` as an HTML page.
 pub(super) fn format_log_page(report: &LogAudit) -> String {
-    page::html(&Dossier::of_logs(report))
+    page::render(&Dossier::of_logs(report))
 }
 
 /// Returns the report of `quorate verify` for a terminal.

@@ -2,7 +2,8 @@
 
 use core::fmt::Write as _;
 
-use quorate_pages::{Clean, Escaped, HtmlTable, document};
+use maud::{Html, ToHtml as _, html};
+use quorate_pages::{Clean, HtmlTable, document};
 
 use super::claims::{Claim, ClaimSupport, Dossier, FigureTable, PageOpening};
 use crate::gains::GainTable;
@@ -32,81 +33,67 @@ const fn mark(standing: ClaimSupport) -> (&'static str, &'static str) {
     }
 }
 
-/// The page. Texts that others wrote stay texts.
-pub(super) fn html(dossier: &Dossier) -> String {
-    let title = Escaped(&dossier.title);
-    let plots = dossier.plots.as_ref().map(ToString::to_string).unwrap_or_default();
-    let opening = dossier.opening.as_ref().map(render_opening).unwrap_or_default();
-    let [fold, unfold] = match dossier.opening {
-        Some(_) => [
-            "<details><summary>Provenance: the settings, data, participants and hashes of this model</summary>",
-            "</details>",
-        ],
-        None => [""; 2],
-    };
-    let mut out = format!(
-        "<h1>{title}</h1>{opening}{plots}{fold}<p>A claim \
-         is <span class=\"proved\">proved</span> if this program checked its signatures or recomputed it. It is \
-         <span class=\"stated\">stated</span> if a source asserts it without proof, and <span \
-         class=\"not-known\">not known</span> if it has no source. This page does not prove that a party's data \
-         is correct.</p>"
-    );
-    for part in &dossier.parts {
-        let _ = write!(out, "<h2>{}</h2>", Escaped(&part.title));
-        if !part.claims.is_empty() {
-            let claims = HtmlTable::new(&part.claims)
-                .heading("", |claim| &claim.name)
-                .markup("", render_claim);
-            let _ = write!(out, "<div class=\"claims\">{claims}</div>");
+/// Returns the page. Texts that others wrote stay texts.
+pub(super) fn render(dossier: &Dossier) -> String {
+    let claims = html! {
+        p {
+            "A claim is " span.proved { "proved" } " if this program checked its signatures or recomputed it. It is "
+            span.stated { "stated" } " if a source asserts it without proof, and " span.not-known { "not known" }
+            " if it has no source. This page does not prove that a party's data is correct."
         }
-        out.extend(part.tables.iter().map(render_figures));
-    }
-    document(&dossier.title, &format!("<style>{STYLE}</style>"), &(out + unfold))
+        @for part in &dossier.parts {
+            h2 { (part.title) }
+            @if !part.claims.is_empty() {
+                div.claims { (HtmlTable::new(&part.claims).heading("", |claim| &claim.name).markup("", render_claim)) }
+            }
+            @for figures in &part.tables { (render_figures(figures)) }
+        }
+    };
+    let body = html! {
+        h1 { (dossier.title) }
+        @if let Some(opening) = &dossier.opening { (render_opening(opening)) }
+        @if let Some(plots) = &dossier.plots { (plots.render()) }
+        @if dossier.opening.is_some() {
+            details { summary { "Provenance: the settings, data, participants and hashes of this model" } (claims) }
+        } @else {
+            (claims)
+        }
+    };
+    document(&dossier.title, &html! { style { (Html::from_already_escaped_const(STYLE)) } }, &body)
 }
 
-fn render_opening(PageOpening { protection, warnings, advice, gains }: &PageOpening) -> String {
-    let mut out = format!("<p>In a deployment, this training is {}.</p>", Escaped(protection));
-    for warning in warnings {
-        let _ = write!(out, "<p class=\"warning\">Warning: {}.</p>", Escaped(warning));
+fn render_opening(PageOpening { protection, warnings, advice, gains }: &PageOpening) -> Html {
+    html! {
+        p { "In a deployment, this training is " (protection) "." }
+        @for warning in warnings { p.warning { "Warning: " (warning) "." } }
+        @for advice in advice.iter() { p { b { (advice) } } }
+        @if !gains.rows.is_empty() {
+            (render_table(&gains.header, &gains.rows))
+            p { (gains.verdict) }
+            p { small { (GainTable::TITLE) ". " (gains.notes.join(" ")) } }
+        }
     }
-    out.extend(advice.iter().map(|advice| format!("<p><b>{}</b></p>", Escaped(advice))));
-    out + &render_gains(gains)
 }
 
-fn render_gains(gains: &GainTable) -> String {
-    if gains.rows.is_empty() {
-        return String::new();
-    }
-    let (table, notes) = (render_table(&gains.header, &gains.rows), gains.notes.join(" "));
-    format!(
-        "{table}<p>{}</p><p><small>{}. {}</small></p>",
-        Escaped(&gains.verdict),
-        GainTable::TITLE,
-        Escaped(&notes)
-    )
-}
-
-fn render_table(header: &[impl AsRef<str>], rows: &[Vec<String>]) -> String {
+fn render_table(header: &[impl AsRef<str>], rows: &[Vec<String>]) -> Html {
     let mut table = HtmlTable::new(rows);
     for (column, name) in header.iter().enumerate() {
         table = table.text(name.as_ref(), |row| row.get(column).map_or("", String::as_str));
     }
-    table.to_string()
+    table.to_html()
 }
 
-fn render_claim(claim: &Claim) -> String {
+fn render_claim(claim: &Claim) -> Html {
     let (class, word) = mark(claim.standing);
-    let value = Escaped(&claim.value);
-    format!(
-        "{value}<br/><small><span class=\"{class}\">{word}</span>: {}</small>",
-        Escaped(&claim.by)
-    )
+    html! { (claim.value) br; small { span class=(class) { (word) } ": " (claim.by) } }
 }
 
-fn render_figures(figures: &FigureTable) -> String {
+fn render_figures(figures: &FigureTable) -> Html {
     let (class, word) = mark(figures.standing);
-    let table = render_table(&figures.header, &figures.rows);
-    format!("<h3>{} <small class=\"{class}\">{word}</small></h3>{table}", Escaped(&figures.title))
+    html! {
+        h3 { (figures.title) " " small class=(class) { (word) } }
+        (render_table(&figures.header, &figures.rows))
+    }
 }
 
 /// Returns the claims as plain text, with aligned tables.

@@ -2,6 +2,7 @@
 
 use core::fmt;
 
+use maud::{Html, html};
 use quorate_client::api::Evaluation;
 use quorate_pages::{BarPart, HtmlTable, Plot, SvgChart, figure, make_curve};
 
@@ -24,6 +25,20 @@ pub(super) struct ModelPlots {
 }
 
 impl ModelPlots {
+    pub(super) fn render(&self) -> Html {
+        // A chart escapes its own labels.
+        html! {
+            div.plots {
+                @if !self.banks.is_empty() { (Html::from_already_escaped(figure(|f| self.draw_gains(f)))) }
+                @if let Some(known) = self.evaluation.as_ref().filter(|known| !known.alerts.is_empty()) {
+                    (Html::from_already_escaped(figure(|f| draw_precision(f, known))))
+                    (Html::from_already_escaped(figure(|f| draw_calibration(f, known))))
+                }
+                @if self.importance.iter().any(|(_, share)| *share > 0.0) { (self.render_importance()) }
+            }
+        }
+    }
+
     fn draw_gains(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (measure, is_less_better) = self.measure;
         let part = |name, value: fn(f64, f64) -> f64| BarPart {
@@ -52,19 +67,17 @@ impl ModelPlots {
         chart.bars(f, &parts)
     }
 
-    fn draw_importance(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn render_importance(&self) -> Html {
         let basis =
             if self.counts_contributions { "contributions on the banks' rows" } else { "gain" };
         let most = self.importance.first().map_or(1.0, |(_, share)| *share);
         let table = HtmlTable::new(self.importance.iter().take(COLUMNS))
             .heading("", |(column, _)| column)
             .markup("", |(_, share)| {
-                format!(
-                    "<meter max=\"{most:.4}\" value=\"{share:.4}\"></meter> {:.0} %",
-                    100.0 * share
-                )
+                let percent = format!(" {:.0} %", 100.0 * share);
+                html! { meter max=(format_args!("{most:.4}")) value=(format_args!("{share:.4}")) {} (percent) }
             });
-        write!(f, "<h3>The columns that matter, by their share of the {basis}</h3>{table}")
+        html! { figure { h3 { "The columns that matter, by their share of the " (basis) } (table) } }
     }
 }
 
@@ -100,23 +113,6 @@ fn draw_calibration(f: &mut fmt::Formatter<'_>, known: &Evaluation) -> fmt::Resu
         ],
     }
     .draw_shares(f)
-}
-
-impl fmt::Display for ModelPlots {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("<div class=\"plots\">")?;
-        if !self.banks.is_empty() {
-            f.write_str(&figure(|f| self.draw_gains(f)))?;
-        }
-        if let Some(known) = self.evaluation.as_ref().filter(|known| !known.alerts.is_empty()) {
-            f.write_str(&figure(|f| draw_precision(f, known)))?;
-            f.write_str(&figure(|f| draw_calibration(f, known)))?;
-        }
-        if self.importance.iter().any(|(_, share)| *share > 0.0) {
-            f.write_str(&figure(|f| self.draw_importance(f)))?;
-        }
-        f.write_str("</div>")
-    }
 }
 
 #[cfg(test)]

@@ -14,8 +14,8 @@ use quorate_client::internal::{GROWING_BATCHES_EDITION, Job, Remark, warn_of_mer
 use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::read_text;
+use quorate_client::score::threshold::AlertChoice;
 use quorate_protocols::fedv::label_charge;
 use quorate_protocols::internal::BudgetLimit;
 use quorate_protocols::job::{AuthorityKey, JobPackage, Manifest, Protection};
@@ -26,8 +26,7 @@ use quorate_runtime::clock::now_ms;
 use quorate_runtime::service::Service;
 use quorate_service::commands::client::service;
 use quorate_service::commands::serve::parse_name;
-use quorate_service::say;
-use quorate_service::warning;
+use quorate_service::{say, warning};
 
 use super::from_schema::{self, JobFlags};
 use super::monthly::MonthlyFlags;

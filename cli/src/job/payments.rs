@@ -6,7 +6,7 @@ use quorate_client::api::JobSpec;
 use quorate_client::internal::{
     PaymentsRequest, Remark, choose_quorum, plan_payments, plan_scoring,
 };
-use quorate_client::learn::threshold::AlertChoice;
+use quorate_client::score::threshold::AlertChoice;
 use quorate_protocols::internal::ForestLedger;
 use quorate_protocols::job::Manifest;
 use quorate_protocols::wire::Name;

@@ -13,21 +13,20 @@ use quorate_client::internal::{
     InputCheck, find_export_faults, find_label_fault, rank_columns, read_all_rows,
 };
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::learn::data::UnusableValues;
 use quorate_client::learn::evaluate::versus::compared;
 use quorate_client::learn::evaluate::wanted::GroupingRule;
-use quorate_client::learn::fit::{Fitted, describe_clipped_target};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::{FORMAT, ModelFile};
 use quorate_client::learn::plaintext_reference::alone;
 use quorate_client::learn::row_limit::with_max_rows;
 use quorate_client::result_file::write_result;
+use quorate_client::rows::data::UnusableValues;
+use quorate_client::rows::fit::{Fitted, describe_clipped_target};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
 use quorate_protocols::text::Clean;
 use quorate_protocols::workload::DEFAULT_CODE;
-use quorate_service::say;
-use quorate_service::warning;
+use quorate_service::{say, warning};
 use serde_json::{Value, json};
 
 use crate::export_faults::require_review;

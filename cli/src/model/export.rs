@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
+use quorate_client::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::result_file::replace_file;
 use quorate_protocols::text::quote;

@@ -2,22 +2,22 @@
 
 use std::path::Path;
 
-use anyhow::Context as _;
-use quorate_client::internal::{BankModel, Trial, read_table};
+use quorate_client::internal::{BankModel, Trial};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::PartyEvent;
 use quorate_client::ports::compute;
 use quorate_client::result_file::replace_file;
+use quorate_client::table::Table;
 use serde_json::json;
 
-use super::{Participation, lines};
+use super::lines;
 use crate::gains::{GainTable, Gains, describe_adapted};
 
 /// Returns the model in a file, if a last step follows it.
 fn read_joint(file: &Path) -> Option<ModelDocument> {
     // Reading a device, such as standard output, may never end.
     let model = file.is_file().then(|| ModelDocument::read(file).ok()).flatten();
-    model.filter(|model| BankModel::follows(model))
+    model.filter(|model| BankModel::follows(&model.workload))
 }
 
 /// Says how to adapt the model of a party that keeps running.
@@ -34,16 +34,16 @@ pub(super) fn advise(file: &Path) {
     }
 }
 
-/// Runs the last step for the new model in `file`. The job has succeeded whatever happens here, so
+/// Runs the last step for the new model in `file`, on the `table` that has trained it. The job has succeeded whatever happens here, so
 /// a failure only warns.
-pub(super) async fn write_beside(bank: &str, file: &Path, args: &Participation) {
+pub(super) async fn write_beside(bank: &str, file: &Path, table: Table, as_json: bool) {
     let Some(joint) = read_joint(file) else { return };
     let place = BankModel::locate(file);
-    if !args.json {
+    if !as_json {
         lines::print_text("adapting it to your rows");
     }
-    match adapt(joint, &place, args).await {
-        Ok(ending) if args.json => lines::print_object(&ending.to_json(file, &place)),
+    match adapt(joint, &place, table).await {
+        Ok(ending) if as_json => lines::print_object(&ending.to_json(file, &place)),
         Ok(ending) => ending.print(bank, file, &place),
         Err(error) => {
             let stale = if place.is_file() { ", so that file is outdated" } else { "" };
@@ -52,7 +52,7 @@ pub(super) async fn write_beside(bank: &str, file: &Path, args: &Participation) 
                 place.display(),
                 file.display()
             );
-            let print = if args.json { lines::print_json } else { lines::print_line };
+            let print = if as_json { lines::print_json } else { lines::print_line };
             print(&PartyEvent::DataNote { detail });
         }
     }
@@ -67,12 +67,9 @@ struct Ending {
     choice: &'static str,
 }
 
-async fn adapt(joint: ModelDocument, place: &Path, args: &Participation) -> anyhow::Result<Ending> {
-    let source = args.own_source()?;
+async fn adapt(joint: ModelDocument, place: &Path, table: Table) -> anyhow::Result<Ending> {
     let place = place.to_owned();
     let work = move || {
-        let table = read_table(&source, joint.schema()?.column_names().map(String::as_str));
-        let table = table.context("the table cannot be read again")?;
         let BankModel { model, unchanged_because, scores } = BankModel::new(&joint, table)?;
         replace_file(&place, &serde_json::to_vec(&model.document(None)?)?)?;
         Ok(Ending {

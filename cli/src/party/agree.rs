@@ -9,7 +9,7 @@ use quorate_protocols::wire::Name;
 use quorate_service::commands::store_args::StoreArgs;
 use quorate_service::say;
 
-use super::{ServiceFlags, services};
+use super::connecting::{ServiceFlags, services};
 
 /// Arguments of `quorate party agree`.
 #[derive(Debug, Args)]

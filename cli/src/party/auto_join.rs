@@ -8,14 +8,19 @@ use std::time::{Duration, SystemTime};
 use anyhow::bail;
 use futures_util::future::select_all;
 use quorate_client::api::{Hex32, JobOutcome, JobStatus, MAX_OFFERS};
-use quorate_client::internal::{JobInput, WorseModel, list_table_files};
+use quorate_client::internal::{
+    JobInput, OwnerRules, WorseModel, find_table_fault, list_table_files,
+};
 use quorate_client::party::{DataSource, Party, PartyData, PartyError, PartyEvent, reads_first};
+use quorate_client::table::Table;
 use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::rejection::Code;
 use quorate_protocols::workload::Purpose;
 
 use super::consent::{OwnerConsent, OwnerDecision};
-use super::{Participation, lines, work};
+use super::flags::Participation;
+use super::lines;
+use super::work::work;
 use crate::job::outcome_text;
 use crate::job_ids::short;
 
@@ -29,8 +34,9 @@ const BRIEF: u32 = 2;
 /// Jobs that are listed at once. It exceeds an offer, because the list also has the jobs that the party is working on.
 const PAGE: usize = MAX_OFFERS + 64;
 
-/// Takes part in one job, or with `--keep-running` in one after another, `--jobs` of them at a time.
-pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<()> {
+/// Takes part in one job, or with `--keep-running` in one after another, `--jobs` of them at a time. Returns the table to which
+/// the new model is to be adapted.
+pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<Option<Table>> {
     let consent =
         OwnerConsent::new(&args.store, &args.allowed, (party.name(), args.data_set.as_deref()))?;
     let news = News::default();
@@ -39,6 +45,7 @@ pub(super) async fn run(party: &Party, args: &Participation) -> anyhow::Result<(
         args,
         consent,
         news: &news,
+        rules: args.rules.clone(),
         changed: None,
         fault: None,
         fits: BTreeMap::new(),
@@ -90,7 +97,7 @@ async fn one_after_another(
     (party, args): (&Party, &Participation),
     search: &tokio::sync::Mutex<Search<'_>>,
     news: &News,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<Table>> {
     loop {
         let (status, data) = match search.lock().await.next().await {
             Err(error) if args.keep_running && is_away(&error) => continue,
@@ -101,8 +108,7 @@ async fn one_after_another(
             if args.jobs > 1 { lines::JOB.scope(status.job, done).await } else { done.await };
         news.lock().0.remove(&status.job);
         let ended = match done {
-            Ok(JobOutcome::Done) if !args.keep_running => return Ok(()),
-            Ok(outcome) if !args.keep_running => return Err(PartyError::Ended(outcome).into()),
+            Ok(result) if !args.keep_running => return result.require_done(),
             Ok(_) => None,
             // The party goes on as after any other job, because nobody else may learn of the comparison.
             Err(error) if args.keep_running && error.is::<WorseModel>() => {
@@ -135,6 +141,8 @@ struct Search<'a> {
     args: &'a Participation,
     consent: OwnerConsent,
     news: &'a News,
+    /// The owner's rules, with the schema file as of the last look.
+    rules: OwnerRules,
     /// When the party's table and its schema file were written, as of the last look.
     changed: Option<Vec<(PathBuf, Option<SystemTime>)>>,
     /// Why the party joins no job until one of them changes.
@@ -200,6 +208,13 @@ impl Search<'_> {
         }
     }
 
+    /// Reads the schema file and the table anew, and returns why the party can join no job with them.
+    async fn check_files(&mut self) -> anyhow::Result<Option<String>> {
+        self.rules.schema = self.args.read_schema()?;
+        let fault = find_table_fault(self.args.to_source(&self.rules), &self.rules).await?;
+        Ok(fault.map(|fault| fault.text))
+    }
+
     /// Returns the oldest jobs that this party can take part in: enough for an offer, if there are so many.
     async fn open(&mut self) -> anyhow::Result<Vec<JobStatus>> {
         let files = [Some(&self.args.data), self.args.schema.as_ref()];
@@ -208,7 +223,7 @@ impl Search<'_> {
         if changed != self.changed {
             // A party that takes one job has checked its table before it connected.
             if self.args.keep_running || self.changed.is_some() {
-                let found = self.args.find_table_fault().await.map(|own| Some(own?.text));
+                let found = self.check_files().await;
                 // A schema file may be half written.
                 self.fault = found.unwrap_or_else(|error| Some(format!("{error:#}")));
             }
@@ -304,7 +319,7 @@ impl Search<'_> {
         };
         // What others see of this choice depends on the names of the columns, and on nothing else in the file.
         let fit = match accepted {
-            Ok(()) => self.party.check_columns(&manifest, self.args.source()?).await,
+            Ok(()) => self.party.check_columns(&manifest, self.args.to_source(&self.rules)).await,
             Err(rejection) => Err(rejection.into()),
         };
         if let Err(error) = fit {
@@ -337,7 +352,7 @@ impl Search<'_> {
     /// The party's file as a job wants it. The job is joined, unless another job has summed the file's vectors before: then
     /// nobody else hears of it.
     async fn bring(&self, job: Hex32, manifest: &Manifest) -> anyhow::Result<JobInput> {
-        let source = self.args.source()?;
+        let source = self.args.to_source(&self.rules);
         let sums = manifest.workload.purpose(0) == Some(Purpose::Sum);
         if reads_first(manifest) || sums && !manifest.hides_records() {
             self.check(source.clone(), manifest, sums).await?;
@@ -353,7 +368,7 @@ impl Search<'_> {
         sums: bool,
     ) -> anyhow::Result<()> {
         let (data, _) = source.read(self.party.name(), manifest).await?;
-        let (PartyData::Rounds(mut trainer), true) = (data, sums) else { return Ok(()) };
+        let (PartyData::Vectors(mut trainer), true) = (data, sums) else { return Ok(()) };
         match self.party.find_earlier_sum(manifest, 0, trainer.as_mut()).await? {
             Some(before) => bail!(
                 "job {} has summed the same values, and two sums could reveal them; change the file, or accept \

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::io::{ErrorKind, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use clap::Args;
 use quorate_client::api::{Hex32, JobStatus, WorkloadKind};
 use quorate_client::internal::{answer_job, is_approved, locate_consents};
 use quorate_client::party::{DEFAULT_DATA_SET, Party, PartyError};
+use quorate_files::{BY_UMASK, StagedFile};
 use quorate_protocols::internal::PaymentsKind;
 use quorate_protocols::job::{Manifest, Protection};
 use quorate_protocols::wire::Name;
@@ -348,10 +349,7 @@ fn read<T: for<'a> Deserialize<'a>>(file: &Path) -> anyhow::Result<Option<T>> {
 
 /// Whole or not at all, since the other side may look at any moment.
 fn write(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let new = file.with_extension("new");
-    let done = fs::File::create(&new)
-        .and_then(|mut to| to.write_all(bytes).and_then(|()| to.sync_all()))
-        .and_then(|()| fs::rename(&new, file));
+    let done = StagedFile::beside(file, BY_UMASK).and_then(|new| new.commit(bytes));
     done.with_context(|| file.display().to_string())
 }
 

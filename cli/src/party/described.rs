@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use quorate_client::api::name_job_key;
-use quorate_client::learn::identifiers::IdentifierKind;
+use quorate_client::schema_file::identifiers::IdentifierKind;
 use quorate_protocols::internal::PaymentsKind;
 use quorate_protocols::text::is_printable;
 use quorate_protocols::wire::Name;

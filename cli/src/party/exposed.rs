@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use quorate_client::learn::audit::{ExposedRow, ExposedRows, ExposureRequest, find_exposed_rows};
-use quorate_client::learn::data::Table;
 use quorate_client::learn::model_file::ModelFile;
+use quorate_client::table::Table;
 use quorate_client::table::args::TableArgs;
 use quorate_service::say;
 use serde_json::json;

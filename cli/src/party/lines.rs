@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::sync::{Mutex, PoisonError};
 
 use quorate_client::api::{Hex32, JobOutcome};
-use quorate_client::learn::compare::{JointAndOwn, ModelQuality};
+use quorate_client::judge::compare::{JointAndOwn, ModelQuality};
 use quorate_client::party::PartyEvent;
 use quorate_protocols::text::quote;
 use quorate_protocols::wire::Name;

@@ -3,6 +3,7 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
@@ -12,13 +13,13 @@ use clap::parser::ValueSource;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
 use quorate_client::api::{Hex32, JobOutcome};
 use quorate_client::internal::{
-    AdaptEvent, ChosenModel, Decision, MonthFinding, MonthRecord, MonthlyExport, MonthlyModels,
-    Severity, TableFault, TableFinding, WorseModel, check_month, check_month_table, read_table,
+    AdaptEvent, ChosenModel, MonthRecord, MonthlyExport, MonthlyModels, Remark, RemarkKind,
+    RemarkLevel, WorseModel, check_month, check_month_table, find_table_fault,
 };
 use quorate_client::learn::LearnError;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::party::{DataSource, Party, PartyError};
+use quorate_client::party::{DataSource, Party};
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::table::args::TableArgs;
@@ -34,8 +35,12 @@ use quorate_service::say;
 use serde_json::json;
 use tokio::time::{Instant, timeout};
 
+use super::connecting::connect;
+use super::dry_run::reject_old_rows;
+use super::flags::Participation;
 use super::month_folder::{LIVE, MonthFolder, NEW};
-use super::{Participation, PartyArgs, auto_join, connect, consent, explain_late, lines, work};
+use super::work::work;
+use super::{PartyArgs, auto_join, consent, explain_late, lines};
 use crate::unusable::UnusableLimits;
 
 const SCHEMA: &str = "schema.toml";
@@ -142,6 +147,8 @@ impl MonthArgs {
         party.job_title = Some(self.title().to_owned());
         party.schema = Some(SCHEMA.into());
         party.model = Some(NEW.into());
+        // The month adapts on its own copy of the export, with the bank's further columns and dates.
+        party.joint_only = true;
         party.json |= self.json;
         party.table = self.table.clone().or(party.table);
         if matches.value_source("retry_timeout") == Some(ValueSource::DefaultValue) {
@@ -180,7 +187,6 @@ async fn run_month(
     mut party: Participation,
     folder: &MonthFolder,
 ) -> anyhow::Result<()> {
-    party.decision = Decision::peek(&party.store).await?;
     let earlier = folder.read_earlier_record()?;
     let titles = folder.list_titles();
     let is_done =
@@ -191,7 +197,10 @@ async fn run_month(
         return Ok(());
     }
     party.data = folder.copy_export(&party.table.options())?;
-    let (record, mut findings) = review(args, &party, &earlier, folder.locate_earlier_model())?;
+    party.rules = party.read_rules().await?;
+    let schema = party.rules.schema.clone().unwrap_or_default();
+    let (record, mut findings) =
+        review(args, &party, &schema, &earlier, folder.locate_earlier_model())?;
     let is_known = folder.has_accepted(&record);
     let title = args.title();
     let is_repeated = args.title.is_some() && !titles.iter().any(|own| own == title);
@@ -214,11 +223,11 @@ async fn run_month(
         );
     }
     require_monthly_budgets(&party)?;
-    let mut fault = party.find_table_fault().await?;
+    let mut fault = find_table_fault(party.source(), &party.rules).await?;
     // The month's own findings describe such a column better, so they come first.
-    let last_fault = fault.take_if(|own| own.cause == TableFault::OTHER_NUMBERS);
+    let last_fault = fault.take_if(|own| own.kind == RemarkKind::OtherNumbers);
     if let Some(fault) = fault {
-        findings.insert(0, MonthFinding::new(Severity::Wrong, fault.cause, fault.text));
+        findings.insert(0, fault);
     }
     if args.check && folder::is_embedded(&party.store) {
         check_budgets(&party).await?;
@@ -249,7 +258,7 @@ async fn run_month(
         )
     })?;
     let chosen = match args.adapt {
-        true => Some(choose(args, party.own_source()?, folder, joint).await?),
+        true => Some(choose(args, party.source(), schema, folder, joint).await?),
         false => None,
     };
     folder.accept(title, &record, chosen)?;
@@ -259,7 +268,7 @@ async fn run_month(
 
 /// Fails unless each month has its own budget. Otherwise the first month would spend that of all later ones.
 fn require_monthly_budgets(party: &Participation) -> anyhow::Result<()> {
-    let rules = party.rules()?;
+    let rules = &party.rules;
     ensure!(
         rules.allows_any_job() || rules.decision().is_some_and(|own| own.months.is_some()),
         "all rows of this store share one budget, which the first month would spend. Nothing was charged. Give each month \
@@ -278,14 +287,13 @@ async fn check_budgets(party: &Participation) -> anyhow::Result<()> {
             !is_behind(&store).await?,
             "STORE_ROLLED_BACK: this store is an older copy; use the newest one, or run `quorate key rotate`"
         );
-        let rules = party.rules()?;
         let refusal = "the store would refuse even the cheapest job of this month";
-        check_month(&rules, &store).await.context(refusal)?;
-        check_month_table(&rules, &store, party.source()?).await.context(refusal)
+        check_month(&party.rules, &store).await.context(refusal)?;
+        check_month_table(&party.rules, &store, party.source()).await.context(refusal)
     }
     .await;
     store.close().await;
-    checked?.iter().try_for_each(super::reject_old_rows)?;
+    checked?.iter().try_for_each(reject_old_rows)?;
     tell(
         MessageLevel::Note,
         "the budgets allow a job; to check the price of the analyst's, run `quorate party --check` with its id",
@@ -297,17 +305,17 @@ async fn check_budgets(party: &Participation) -> anyhow::Result<()> {
 async fn choose(
     args: &MonthArgs,
     source: DataSource,
+    schema: Arc<SchemaDocument>,
     folder: &MonthFolder,
     joint: ModelDocument,
 ) -> anyhow::Result<ChosenModel> {
-    let (month, schema) = (args.month.clone(), SchemaDocument::read(Path::new(SCHEMA))?);
+    let month = args.month.clone();
     let [earlier, in_use] = [folder.locate_earlier_joint(), folder.locate_replaced_model()]
         .map(|file| ModelFile::read(&file).ok());
     let keeps_own_trees = args.own_trees;
     let compare = move || {
         let own = schema.file.adapted();
-        let table = &read_table(
-            &source,
+        let table = &source.with_whole_schema(&schema).read_table(
             own.columns.iter().map(|column| &*column.name).chain(own.target.as_deref()),
         )?;
         let (earlier, in_use) = (earlier.as_ref(), in_use.as_ref());
@@ -365,17 +373,17 @@ fn announce(args: &MonthArgs, title: &str) {
 fn review(
     args: &MonthArgs,
     party: &Participation,
+    schema: &SchemaDocument,
     earlier: &MonthRecord,
     model: PathBuf,
-) -> anyhow::Result<(MonthRecord, Vec<MonthFinding>)> {
-    let schema = &SchemaDocument::read(Path::new(SCHEMA))?;
+) -> anyhow::Result<(MonthRecord, Vec<Remark>)> {
     let own = schema.file.adapted();
     let names = || own.columns.iter().map(|column| &column.name).chain(&own.target);
     args.limits.check_names(names)?;
-    let table = &read_table(&party.source()?, names().map(String::as_str))?;
+    let table = &party.source().read_table(names().map(String::as_str))?;
     ensure!(table.rows() > 0, "the export of {} has no rows; correct it", args.month);
-    if let Some(months) = party.decision.as_ref().and_then(|own| own.months.as_ref()) {
-        let source = party.source()?;
+    if let Some(months) = party.rules.decision().and_then(|own| own.months.as_ref()) {
+        let source = party.source();
         let found = source.origin.columns(&source.options)?.position(&months.column);
         found.context("the export lacks the column of `quorate party decide --date`")?;
     }
@@ -392,14 +400,25 @@ fn review(
     Ok(export.review()?)
 }
 
+/// Returns a finding as `--json` prints it.
+fn describe_finding(finding: &Remark) -> serde_json::Value {
+    let severity = match finding.level {
+        RemarkLevel::Note | RemarkLevel::Warning => "unusual",
+        RemarkLevel::Doubt => "doubtful",
+        RemarkLevel::Fault => "wrong",
+    };
+    json!({ "severity": severity, "cause": finding.kind.to_string(), "text": finding.text })
+}
+
 /// Prints the findings, and fails with the worst unless the month may go on.
-fn judge(args: &MonthArgs, findings: &[MonthFinding], is_accepted: bool) -> anyhow::Result<()> {
+fn judge(args: &MonthArgs, findings: &[Remark], is_accepted: bool) -> anyhow::Result<()> {
     if args.json {
+        let findings = Vec::from_iter(findings.iter().map(describe_finding));
         say!("{}", json!({ "month": args.month, "findings": findings }));
     }
-    let least = if is_accepted { Severity::Wrong } else { Severity::Doubtful };
+    let least = if is_accepted { RemarkLevel::Fault } else { RemarkLevel::Doubt };
     let stops =
-        Vec::from_iter(findings.iter().take_while(|own| own.severity >= least).take(MOST_REPEATED));
+        Vec::from_iter(findings.iter().take_while(|own| own.level >= least).take(MOST_REPEATED));
     findings[stops.len()..].iter().for_each(|own| tell(MessageLevel::Warning, &own.text));
     let text = Vec::from_iter(stops.iter().map(|own| own.text.as_str())).join("; ");
     match stops.first() {
@@ -408,13 +427,17 @@ fn judge(args: &MonthArgs, findings: &[MonthFinding], is_accepted: bool) -> anyh
             Ok(())
         }
         None => Ok(()),
-        Some(worst) if worst.severity == Severity::Doubtful => {
+        Some(worst) if worst.level == RemarkLevel::Doubt => {
             let advice = "correct the export, or if it is right, run again with --accept (ON_CHANGE=train in monthly.sh)";
             Err(anyhow::Error::new(NeedsReview(advice)).context(text))
         }
-        Some(worst) if matches!(worst.cause, "missing-values" | "unusable-values") => bail!(
-            "{text}. Correct the export, or set the column's limit with --max-unusable-share COLUMN=1 (LIMITS in monthly.sh)"
-        ),
+        Some(worst)
+            if matches!(worst.kind, RemarkKind::MissingValues | RemarkKind::UnusableValues) =>
+        {
+            bail!(
+                "{text}. Correct the export, or set the column's limit with --max-unusable-share COLUMN=1 (LIMITS in monthly.sh)"
+            )
+        }
         Some(_) => bail!("{text}. Correct the export, and run again"),
     }
 }
@@ -454,21 +477,18 @@ async fn refuse_old_rows(
 ) -> anyhow::Result<()> {
     let manifest = party.manifest(job.into()).await?;
     consent::require_admission(party, &settings.store, &manifest).await?;
-    for finding in party.inspect_table(&manifest, settings.source()?).await?.1 {
-        if let TableFinding::Remark(remark) = &finding {
-            super::reject_old_rows(remark)?;
-        }
-    }
-    Ok(())
+    party
+        .inspect_table(&manifest, settings.source())
+        .await?
+        .remarks
+        .iter()
+        .try_for_each(reject_old_rows)
 }
 
 async fn join(party: &Party, job: Hex32, settings: &Participation) -> anyhow::Result<()> {
     consent::takes_one(&settings.store, job)?;
-    let data = party.bring_input(job.into(), settings.source()?).await?;
-    match work(party, job, data, settings).await? {
-        JobOutcome::Done => Ok(()),
-        outcome => Err(PartyError::Ended(outcome).into()),
-    }
+    let data = party.bring_input(job.into(), settings.source()).await?;
+    work(party, job, data, settings).await?.require_done().map(drop)
 }
 
 /// Returns whether a job has ended without a result, so that the analyst may replace it.

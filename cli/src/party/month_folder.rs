@@ -14,7 +14,7 @@ use quorate_client::learn::boost::OwnCovers;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::table::{ReadOptions, Table};
 
-use super::write;
+use super::work::write;
 
 /// The model in use.
 pub(super) const LIVE: &str = "live.json";

@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use clap::{Args, ValueEnum};
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::train::poisoned::{
     RepairMethod, RowCheck, RowRepair, RowVerdict, check_rows, plan_repair,
 };
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::Table;
 use quorate_client::table::args::TableArgs;
 use quorate_service::say;
 use serde_json::json;

@@ -1,5 +1,7 @@
 //! Writes the files of a vertical job.
 
+use std::path::PathBuf;
+
 use quorate_client::api::Hex32;
 use quorate_client::internal::RowScores;
 use quorate_client::party::{Party, VerticalTreesFinished};
@@ -9,17 +11,19 @@ use quorate_models::vertical::trees::OTHERS;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::workload::VerticalSpec;
 
-use super::{CsvLines, Participation, erase_rows, keep_result, write};
+use super::flags::Participation;
+use super::work::{CsvLines, erase_rows, keep_result, write};
 
+/// Writes the files that the flags name, and returns where the model is.
 pub(super) async fn write_results(
     party: &Party,
     job: Hex32,
     finished: &VerticalTreesFinished,
     (spec, table): (&VerticalSpec, &Table),
     args: &Participation,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<PathBuf>> {
     if finished.outcome != Outcome::Done {
-        return Ok(());
+        return Ok(None);
     }
     if let Some(file) = &args.scores {
         let scores = finished.scored.iter().zip(&finished.scores).zip(&finished.others);
@@ -35,11 +39,14 @@ pub(super) async fn write_results(
             to_csv((spec, table), &reasons.features, finished.scored.iter().zip(reasons.rows))?,
         )?;
     }
+    let mut place = None;
     if let Some(file) = &args.model {
         let model = finished.part.document(&finished.manifest)?;
-        keep_result(party, job, &finished.outcome, file, model.to_string().as_bytes())?;
+        place =
+            Some(keep_result(party, job, &finished.outcome, file, model.to_string().as_bytes())?);
     }
-    erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await
+    erase_rows(party, job, &finished.outcome, !finished.scores.is_empty(), args).await?;
+    Ok(place)
 }
 
 /// Returns the scores of a linear job. With a last model, each line also has a note, the plain score and the others' score.

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use clap::{Args as _, FromArgMatches as _};
 use quorate_client::internal::{
-    JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, TableFault,
-    find_table_fault, identify, join_schema_files,
+    JoinedSchemas, OmissionCause, OwnerRules, Remark, RemarkKind, RemarkLevel, find_table_fault,
+    identify, join_schema_files,
 };
-use quorate_client::learn::split::{PartySplit, share_out};
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
+use quorate_client::rows::split::{PartySplit, share_out};
 use quorate_client::schema_file::{PartySchema, SchemaDocument};
 use quorate_client::table::args::TableArgs;
 use quorate_client::table::{Formats, ReadOptions, Table, TableOrigin};
@@ -281,12 +281,12 @@ const fn suggests_line(warning: &Remark) -> bool {
 async fn reject_table_faults(banks: &[Bank], schemas: &[PathBuf]) -> anyhow::Result<()> {
     let mut faults = Vec::new();
     for (bank, schema) in banks.iter().zip(schemas) {
-        let mut source = DataSource::from(TableOrigin::File(bank.data.clone()));
+        let mut source = DataSource::from(bank.data.clone());
         source.options = bank.read_options()?;
         let mut rules = OwnerRules::default();
         rules.schema = Some(Arc::new(SchemaDocument::read(schema)?));
         match find_table_fault(source, &rules).await? {
-            Some(fault) if fault.cause == TableFault::FORMATS => {
+            Some(fault) if fault.kind == RemarkKind::Formats => {
                 return Err(name_table(bank, &fault.text));
             }
             fault => faults.extend(fault.map(|fault| (bank, fault.text))),

@@ -1,19 +1,22 @@
 //! Runs one training job of `quorate train`, with a process for each role.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_client::api::{JobOutcome, JobStatus};
-use quorate_client::internal::{AccountMatches, Remark, RemarkKind};
+use quorate_client::api::{Hex32, JobOutcome, JobStatus};
+use quorate_client::internal::{AccountMatches, Remark};
+use quorate_launcher::faults::FaultSchedule;
 use quorate_launcher::fleet::Fleet;
-use quorate_launcher::job::{AggregatorClient, Followed};
+use quorate_launcher::job::{AggregatorClient, Followed, is_passing};
 use quorate_protocols::rejection::Code;
 use quorate_runtime::clock::now_ms;
 use quorate_runtime::pace::Pace;
+use quorate_runtime::service::Service;
 use quorate_runtime::transport::CallError;
 use quorate_service::commands::messages::{JSON_MESSAGES, Message, MessageLevel, tell_plain};
+use quorate_service::say;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -34,6 +37,10 @@ pub(super) struct LocalJob {
     pub(super) fleet: Fleet,
     pub(super) followed: Followed,
     folder: PathBuf,
+    /// What a demo lets happen to the processes.
+    pub(super) faults: FaultSchedule,
+    /// The faults that have happened, in sentences.
+    pub(super) happened: Vec<String>,
 }
 
 /// What a bank has after a job.
@@ -44,16 +51,18 @@ pub(super) struct BankResult {
     pub(super) people: Option<[u32; 2]>,
     /// In a payments job, how well the bank's table matches the payments.
     pub(super) matches: Option<AccountMatches>,
+    /// At a payment network, the banks that the job has left out.
+    pub(super) lost: Vec<String>,
 }
 
 /// The lines of `quorate party --json` that a [`BankResult`] needs.
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 enum BankEvent {
-    DataLost { column: String, unknown: usize, missing: usize, detail: String },
     DataNote { detail: String },
     RowsCompared { common: u32, unmatched: u32 },
     AccountsMatched(AccountMatches),
+    Phase { lost: Vec<String> },
 }
 
 /// The lines of a payment network's log that show its progress.
@@ -74,16 +83,29 @@ impl LocalJob {
         tell: &mut RemarkSink<'_>,
     ) -> anyhow::Result<Self> {
         let folder = workspace.locate(folder);
-        let fleet = match flags.has_threshold_key() {
-            true => Fleet::threshold(&workspace.program, &folder).await?,
-            false => Fleet::start_usual(&workspace.program, &folder).await?,
+        let has_threshold_key = flags.has_threshold_key();
+        let create = async |service: &Service| {
+            create_training(service, schemas, flags, tell).await.map_err(shorten_rejection)
+        };
+        Self::start(&workspace.program, folder, has_threshold_key, create).await
+    }
+
+    /// Starts the services of `program` in `folder`, and lets `create` make the job at the aggregator.
+    pub(super) async fn start(
+        program: &Path,
+        folder: PathBuf,
+        has_threshold_key: bool,
+        create: impl AsyncFnOnce(&Service) -> anyhow::Result<Hex32>,
+    ) -> anyhow::Result<Self> {
+        let fleet = match has_threshold_key {
+            true => Fleet::threshold(program, &folder).await?,
+            false => Fleet::start_usual(program, &folder).await?,
         };
         let service = fleet.reach_aggregator()?;
         let aggregator = AggregatorClient::from(service.clone());
         aggregator.wait_until_ready().await?;
-        let id = create_training(&service, schemas, flags, tell).await;
-        let followed = aggregator.follow(id.map_err(shorten_rejection)?).await?;
-        Ok(Self { fleet, followed, folder })
+        let followed = aggregator.follow(create(&service).await?).await?;
+        Ok(Self { fleet, followed, folder, faults: FaultSchedule::default(), happened: Vec::new() })
     }
 
     pub(super) fn locate_store(&self, bank: &Bank) -> PathBuf {
@@ -136,8 +158,27 @@ impl LocalJob {
                     bail!("{} ended with {status}\n{}", service.name(), service.log_tail());
                 }
             }
-            let status = self.followed.status().await?;
+            let status = match self.followed.status().await {
+                // A fault has restarted the aggregator.
+                Err(error) if !self.happened.is_empty() && is_passing(&error) => {
+                    tokio::time::sleep(LOOK_EVERY).await;
+                    continue;
+                }
+                status => status?,
+            };
             report_failure(banks, &failures, &status)?;
+            if status.outcome.is_none() {
+                for sentence in self.faults.step(&status, &mut self.fleet).await? {
+                    bar.suspend(|| say!("  {sentence}"));
+                    self.happened.push(sentence);
+                }
+            }
+            let pause = match (self.faults.left(), is_payments) {
+                (0, true) => 5 * LOOK_EVERY,
+                (0, false) => LOOK_EVERY,
+                // A fault must not miss its moment.
+                _ => LOOK_EVERY / 5,
+            };
             if self.fleet.banks.iter().all(|process| process.pid().is_none()) {
                 return Ok(());
             }
@@ -149,7 +190,7 @@ impl LocalJob {
                     }
                     shown += 1;
                 }
-                tokio::time::sleep(5 * LOOK_EVERY).await;
+                tokio::time::sleep(pause).await;
                 continue;
             }
             bar.set_length(status.rounds.into());
@@ -166,7 +207,7 @@ impl LocalJob {
                     ));
                 }
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(pause).await;
         }
     }
 }
@@ -214,22 +255,15 @@ fn find_error(log: &str) -> Option<String> {
 
 fn read_result(log: &str, model: PathBuf) -> BankResult {
     let warnings = decode_lines(log).collect();
-    let mut result = BankResult { model, warnings, people: None, matches: None };
+    let mut result = BankResult { model, warnings, people: None, matches: None, lost: Vec::new() };
     for event in decode_lines(log) {
         match event {
-            BankEvent::DataLost { column, unknown, missing, detail } => {
-                let kind = match (unknown, missing) {
-                    (0, 0) => RemarkKind::ClippedValues,
-                    (_, 0) => RemarkKind::UnknownValues,
-                    _ => RemarkKind::MissingValues,
-                };
-                result.warnings.push(Remark::warning(detail).about(kind, &column));
-            }
             BankEvent::DataNote { detail } => result.warnings.push(Remark::warning(detail)),
             BankEvent::RowsCompared { common, unmatched } => {
                 result.people = Some([common, unmatched])
             }
             BankEvent::AccountsMatched(matches) => result.matches = Some(matches),
+            BankEvent::Phase { lost } => result.lost = lost,
         }
     }
     result
@@ -237,8 +271,9 @@ fn read_result(log: &str, model: PathBuf) -> BankResult {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::internal::TableFinding;
-    use quorate_client::learn::data::UnusableValues;
+    use quorate_client::internal::RemarkKind;
+    use quorate_client::party::PartyEvent;
+    use quorate_client::rows::data::UnusableValues;
     use serde_json::json;
 
     use super::*;
@@ -249,8 +284,8 @@ mod tests {
         let loss = UnusableValues { column: "fee".into(), clipped: 1, ..UnusableValues::default() };
         let lines = [
             json!(small),
-            json!(TableFinding::Loss(loss).to_event()),
-            json!(TableFinding::Remark(Remark::warning("later")).to_event()),
+            json!(loss.to_remark()),
+            json!(PartyEvent::from(&Remark::warning("later"))),
             json!(Message { level: MessageLevel::Error, text: "two\nlines".into() }),
         ];
         let log = lines.map(|line| line.to_string()).join("\nerror: only a sentence\n");

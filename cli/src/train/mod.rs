@@ -1,6 +1,7 @@
 //! `quorate train`: runs the roles of a whole deployment on this machine, from tables to a model.
 
 mod banks;
+pub(crate) mod demo;
 mod flags;
 mod job;
 mod payments;

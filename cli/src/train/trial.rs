@@ -1,12 +1,12 @@
 //! The second training of `quorate train`, which measures what each bank gains.
 
 use anyhow::Context as _;
-use quorate_client::internal::{Remark, Trial, TrialBank, expect_header, read_table};
+use quorate_client::internal::{Remark, Trial, TrialBank, expect_header};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::party::DataSource;
 use quorate_client::ports::compute;
 use quorate_client::schema_file::SchemaDocument;
-use quorate_client::table::{Reading, TableOrigin};
+use quorate_client::table::Reading;
 use quorate_protocols::job::{Manifest, Protection};
 use quorate_service::commands::messages::{MessageLevel, tell, tell_plain};
 
@@ -97,16 +97,15 @@ fn read_bank(
     job: &Manifest,
     permille: u16,
 ) -> anyhow::Result<(TrialBank, Vec<Remark>)> {
-    let options = bank.read_options()?;
     let own = bank.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
-    let mut source = DataSource::from(TableOrigin::File(bank.data.clone()));
-    (source.options, source.own) =
-        (own.declare_columns(own.declare_formats(options)), own.file.own());
+    let mut source = DataSource::from(bank.data.clone());
+    source.options = bank.read_options()?;
+    let mut source = source.with_whole_schema(&own);
     if job.privacy.noise().is_some() {
         source.options = expect_header(&source.origin, &source.options, Reading::ByCell)?;
     }
     let schema = job.workload.schema().context("the job takes no table")?;
-    let table = read_table(&source, schema.column_names().map(String::as_str))?;
+    let table = source.read_table(schema.column_names().map(String::as_str))?;
     let doubts = own.doubt_signs(&table).into_iter().map(Remark::warning).collect();
     Ok((TrialBank::new(&bank.name, table, job, permille)?, doubts))
 }

@@ -7,6 +7,7 @@ use quorate_client::internal::{
 use quorate_client::ports::compute;
 use quorate_client::schema_file::{SchemaDocument, read_text};
 use quorate_client::table::{Table, TableOrigin};
+use quorate_models::internal::{LinearEnding, VerticalPart};
 use quorate_models::vertical::identify::IdentifierRule;
 use quorate_models::vertical::rows::warn_of_repeats;
 use quorate_service::commands::messages::{MessageLevel, tell};
@@ -148,15 +149,11 @@ pub(super) async fn train(
     // The label holder's other notes are about its copy, and about a gain that is measured here.
     results[0].warnings.retain(|warning| warning.kind != RemarkKind::Other);
     tell_remarks(&banks, results.into_iter().map(|result| result.warnings));
-    let mut parts = Vec::new();
-    for bank in &banks {
-        parts.push(read_stored_part(&job.locate_store(bank), &job.followed.id()).await?);
-    }
-    let ending = read_stored_ending(&job.locate_store(&banks[0]), &job.followed.id()).await?;
+    let parts = read_parts(&job, &banks).await?;
     drop(job);
 
     let finish = move || {
-        let model = JoinedModel::new((parts, ending), texts, &tables[0], &seen)?;
+        let model = JoinedModel::new(parts, texts, &tables[0], &seen)?;
         model
             .pair_scores(&tables, [&seen, &hidden])
             .map(|scores| (model.to_json(), Gains::judge(vec![scores])))
@@ -165,4 +162,17 @@ pub(super) async fn train(
     write(&args.out, model.to_string().as_bytes())?;
     banks.truncate(1);
     Ok(TrainingSummary { banks, gains, ..TrainingSummary::default() })
+}
+
+/// Returns what the stores of the `banks` keep of a finished job. The label holder comes first.
+pub(super) async fn read_parts(
+    job: &LocalJob,
+    banks: &[Bank],
+) -> anyhow::Result<(Vec<VerticalPart>, Option<LinearEnding>)> {
+    let id = job.followed.id();
+    let mut parts = Vec::new();
+    for bank in banks {
+        parts.push(read_stored_part(&job.locate_store(bank), &id).await?);
+    }
+    Ok((parts, read_stored_ending(&job.locate_store(&banks[0]), &id).await?))
 }

@@ -3,9 +3,9 @@
 use pyo3::prelude::*;
 use quorate_client::learn::LearnError;
 use quorate_client::learn::audit::{ExposureRequest, find_exposed_rows};
-use quorate_client::learn::data::Dataset;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::train::poisoned::{self, RepairMethod};
+use quorate_client::rows::data::Dataset;
 use quorate_client::table::{ReadOptions, TableOrigin};
 use serde_json::{Value, json};
 

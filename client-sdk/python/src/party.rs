@@ -282,12 +282,10 @@ impl PyParty {
             let own = schema.as_deref().map(SchemaDocument::read).transpose()?;
             let rules = self.party.pin_job_schema(job.into(), own);
             if let Some(own) = rules.own_schema() {
-                source.own = own.file.own();
-                source.options = own.declare_formats(source.options);
+                source = source.with_schema(own);
             }
             if let Some(fault) = find_table_fault(source.clone(), &rules).await?
-                && (fault.binds_every_job()
-                    || self.party.workload(job.into()).await?.schema().is_some())
+                && self.party.is_kept_from(job, &fault).await?
             {
                 self.party.decline(job).await;
                 return Err(PartyError::from(Rejection::new(Code::DataUnfit, fault.text)).into());

@@ -35,8 +35,8 @@ impl PyPaymentScorer {
             misused(py, format!("timeout is {timeout}; pass a number of seconds, such as 1.0"))
         })?;
         let mut table = DataSource::from(TableOrigin::from(frame));
-        table.own = self.schema.file.own();
-        table.options = self.schema.declare_formats(allow_empty());
+        table.options = allow_empty();
+        let table = table.with_schema(&self.schema);
         let lines = self.waits.wait(py, async {
             Some(self.scorer.read().await.as_ref()?.score_table(table, timeout).await)
         })?;

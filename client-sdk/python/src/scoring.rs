@@ -4,21 +4,22 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
+use quorate_client::export::{ExportFormat, ExportedModel};
 use quorate_client::internal::{
     AdaptEvent, AdaptInput, SavedModel, ScoredTable, ScoringInput, adapt, save_model,
 };
 use quorate_client::learn::LearnError;
 use quorate_client::learn::boost::OwnCovers;
-use quorate_client::learn::data::{Dataset, Hints};
-use quorate_client::learn::export::{ExportFormat, ExportedModel};
 use quorate_client::learn::features::Design;
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::party::DataSource;
 use quorate_client::result_file::{replace_file, write_result};
+use quorate_client::rows::data::Dataset;
 use quorate_client::schema_file::SchemaDocument;
-use quorate_client::scoring::RowsToScore;
+use quorate_client::schema_file::infer::Hints;
+use quorate_client::score::scoring::RowsToScore;
+use quorate_client::score::threshold::AlertChoice;
 use quorate_client::table::{OwnColumns, ReadOptions, TableOrigin};
 use quorate_protocols::workload::Schema;
 use serde_json::Value;
@@ -258,12 +259,12 @@ pub(crate) fn save(
             let mut source = DataSource::from(TableOrigin::from(rows));
             let saved = py.detach(|| {
                 if let Some(own) = own {
-                    let own = SchemaDocument::read(&own)?;
-                    source.own = own.file.own();
-                    source.options =
-                        own.declare_columns(own.declare_formats(source.options.clone()));
+                    source = source.with_whole_schema(&SchemaDocument::read(&own)?);
                 }
-                save_model(&path, (&file, text.as_bytes()), (&source, party))
+                let columns =
+                    file.workload.schema().map(|schema| schema.column_names().map(String::as_str));
+                let table = columns.map(|columns| source.read_table(columns)).transpose()?;
+                save_model(&path, (&file, text.as_bytes()), table.as_ref(), party)
             });
             let SavedModel { place, worse, warning, .. } =
                 saved.map_err(|error| of_any(py, &error))?;

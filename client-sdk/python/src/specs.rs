@@ -2,9 +2,8 @@
 
 use pyo3::prelude::*;
 use quorate_client::api::{JobSpec, KeyCatalog};
-use quorate_client::internal::OmittedColumn;
 use quorate_client::internal::{
-    VerticalMember, VerticalRequest, choose_quorum, plan_vertical, use_clipped_steps,
+    OmittedColumn, VerticalMember, VerticalRequest, choose_quorum, plan_vertical, use_clipped_steps,
 };
 use quorate_client::learn::audit::wanted_in_full;
 use quorate_client::learn::continued::continued;
@@ -14,10 +13,10 @@ use quorate_client::learn::evaluate::wanted::GroupingRule;
 use quorate_client::learn::learner::{STATISTICS, TrainingRequest, USUAL};
 use quorate_client::learn::model_document::ModelDocument;
 use quorate_client::learn::model_file::ModelFile;
-use quorate_client::learn::threshold::AlertChoice;
 use quorate_client::schema_file::{
     InferredFile, PartySchema, SchemaCheck, SchemaDocument, SchemaRequest,
 };
+use quorate_client::score::threshold::AlertChoice;
 use quorate_client::table::{ReadOptions, TableOrigin};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{Schema, WORKLOAD_TABLES};

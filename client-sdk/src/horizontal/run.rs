@@ -229,7 +229,7 @@ impl<'a> JobRun<'a> {
     async fn finish(
         &mut self,
         outcome: Outcome,
-        mut training: TrainerSlot,
+        training: TrainerSlot,
         memory: Option<&TableMemory>,
     ) -> Result<Finished, PartyError> {
         if outcome == Outcome::Done {
@@ -253,7 +253,7 @@ impl<'a> JobRun<'a> {
                 let why = "training a model on our own rows alone, for comparison".to_owned();
                 self.job.peers.report(&PartyEvent::Waiting { why });
             }
-            let judged = training.judge(&self.job.manifest, &self.results.model).await;
+            let judged = training.judge(&self.job, &self.results.model).await;
             judged.iter().for_each(|event| self.job.peers.report(event));
         }
         self.job.peers.report(&PartyEvent::Finished {

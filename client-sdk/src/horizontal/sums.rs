@@ -28,7 +28,6 @@ use crate::blob::{Blob, BlobError, BlobReader, BlobStream, DAMAGED_ATTEMPTS, Tra
 use crate::clock::now_ms;
 use crate::error::PartyError;
 use crate::event::PartyEvent;
-use crate::finding::TableFinding;
 use crate::host::RoleStep;
 use crate::machine::rejected;
 use crate::pace::Pace;
@@ -267,7 +266,7 @@ impl AcceptedResults {
             told.send_replace(job.machine.next_round());
         }
         if let Some(remark) = ahead.few_cases {
-            job.peers.events.say_finding(&TableFinding::Remark(remark));
+            job.peers.events.say_remark(&remark);
         }
         for event in &ahead.events {
             job.peers.report(event);

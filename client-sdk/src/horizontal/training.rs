@@ -17,6 +17,7 @@ use super::job::JoinedJob;
 use crate::clock::{noise_rng, now_ms};
 use crate::error::PartyError;
 use crate::event::PartyEvent;
+use crate::input::judging::judge_model;
 use crate::input::trainer::LocalTraining;
 use crate::learn::progress::observe;
 use crate::numbers::{VectorDigest, plaintext_root};
@@ -129,7 +130,7 @@ impl TrainerSlot {
         let (Some(mut trainer), manifest) = (self.idle.take(), Arc::clone(manifest)) else {
             return Ok(());
         };
-        let checked = crate::ports::compute(move || trainer.read_rows(&manifest).map(|()| trainer));
+        let checked = crate::ports::compute(move || trainer.share_rows(&manifest).map(|_| trainer));
         let checked = checked.await.map_err(|e| PartyError::Training(e.into()))?;
         self.idle = Some(checked.map_err(explain)?);
         Ok(())
@@ -139,46 +140,26 @@ impl TrainerSlot {
         self.task.is_some()
     }
 
-    /// Compares the final model of a job with the party's own rows, and returns what the owner should read. A failure keeps
-    /// nobody from the model.
+    /// Lets the trainer go, and [judges](judge_model) a job's final model on its rows, if it has any.
     pub(super) async fn judge(
-        &mut self,
-        manifest: &Arc<Manifest>,
+        self,
+        job: &JoinedJob<'_>,
         model: &Arc<ModelState>,
     ) -> Vec<PartyEvent> {
-        let Some(mut trainer) = self.idle.take() else { return Vec::new() };
-        let (manifest, model) = (Arc::clone(manifest), Arc::clone(model));
+        let Some(mut trainer) = self.idle else { return Vec::new() };
+        let party = job.peers.name.clone();
+        let manifest = Arc::clone(&job.manifest);
+        let model = Arc::clone(model);
         let judged = crate::ports::compute(move || {
-            let doubts = trainer.doubts(&manifest, &model);
-            let compared = manifest.workload.holds_out().then(|| {
-                let errors = trainer.compare_errors(&manifest, &model)?;
-                let classes = trainer.compare(&manifest, &model)?.map(PartyEvent::Compared);
-                anyhow::Ok(classes.or(errors.map(PartyEvent::ComparedErrors)))
-            });
-            (doubts, compared.transpose())
+            let rows = trainer.share_rows(&manifest);
+            // The comparisons need the learner's memory.
+            drop(trainer);
+            let rows = rows.inspect_err(
+                |error| tracing::warn!(%error, "the joint model was not judged on our rows"),
+            );
+            Some(judge_model(&*rows.ok()??, &party, &manifest, &model))
         });
-        let Ok((doubts, compared)) = judged.await else { return Vec::new() };
-        let mut events = Vec::new();
-        match doubts {
-            Ok(doubts) => {
-                events.extend(doubts.into_iter().map(|detail| PartyEvent::DataNote { detail }));
-            }
-            Err(error) => {
-                tracing::warn!(%error, "the labels were not compared with the joint model")
-            }
-        }
-        match compared {
-            Ok(Some(Some(compared))) => events.push(compared),
-            Ok(Some(None)) => {
-                let detail = "too few of our cases were held out to compare the joint model with one of our own rows";
-                events.push(PartyEvent::DataNote { detail: detail.to_owned() });
-            }
-            Ok(None) => {}
-            Err(error) => {
-                tracing::warn!(%error, "the joint model was not compared with one of our own rows");
-            }
-        }
-        events
+        judged.await.ok().flatten().unwrap_or_default()
     }
 
     /// The end of the training under way; never, if there is none. Dropped, it goes on.
@@ -320,7 +301,7 @@ mod tests {
 
     use super::*;
     use crate::sample_jobs::{exact, name};
-    use crate::trainer::{CsvTrainer, VectorTrainer};
+    use crate::trainer::{VectorFileTrainer, VectorTrainer};
 
     /// A trainer that lays out its plaintexts itself.
     struct RawTrainer;
@@ -379,7 +360,7 @@ mod tests {
         let path = dir.path().join("vector.csv");
         std::fs::write(&path, "1,41,0\n").unwrap();
         let trainers = || -> [Box<dyn LocalTraining>; 2] {
-            let file = CsvTrainer::new(name("p"), &path);
+            let file = VectorFileTrainer::new(path.clone());
             [Box::new(file), Box::new(VectorTrainer(|_| Ok(vec![1, 41, 0])))]
         };
         let mut known = Vec::new();
@@ -405,7 +386,7 @@ mod tests {
             job.privacy = noise(multiplier);
             assert_eq!(job.hides_records(), multiplier > 1.0);
             let (model, mut rng) = (ModelState::of_job(&job), ChaCha20Rng::from_seed([1; 32]));
-            let mut trainer = CsvTrainer::new(name("p"), &path);
+            let mut trainer = VectorFileTrainer::new(path.clone());
             plaintext(&mut trainer, (&job, 0), &model, &mut rng).unwrap().numbers
         };
         let average = Workload::Average(AverageSpec { dim: 3, rounds: 1, max_rows: 1 });

@@ -1,14 +1,17 @@
-//! Defines what a party brings to a payments job.
+//! Reads what a party brings to a payments job.
 
 use std::collections::HashMap;
 
-use quorate_models::internal::PaymentRules;
+use quorate_models::internal::{PaymentRules, PaymentsSource, Remark};
 use quorate_models::payments::bank::AccountBook;
 use quorate_models::payments::civil::DAY_SECONDS;
 use quorate_models::payments::model::TRAINING_DAYS;
 use quorate_models::payments::record::Payment;
+use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{PaymentsJobSpec, QueryLimits};
 
+use super::data::{CheckedInput, JobInput, PartyData};
+use super::source::DataSource;
 use crate::policy::key_rules::name_accounts;
 
 /// What a party brings to a payments job.
@@ -29,8 +32,38 @@ pub struct NetworkTask {
     pub score: usize,
 }
 
+/// Reads the network's payments or a bank's accounts, whichever the party `name` has in the job.
+pub(super) fn read_payments(
+    source: &DataSource,
+    spec: &PaymentsJobSpec,
+    name: &Name,
+) -> anyhow::Result<CheckedInput> {
+    let reader =
+        PaymentsSource { origin: &source.origin, options: &source.options, mapping: &source.own };
+    let (input, notes) = if spec.network != *name {
+        let (accounts, notes) = reader.read_fit_accounts()?;
+        (
+            JobInput::Data(PartyData::Payments(PaymentsPart::Bank(AccountBook::new(&accounts)))),
+            notes,
+        )
+    } else if spec.has_kept_forest() {
+        let banks = spec.banks.iter().filter(|bank| Some(*bank) != spec.find_key_holder());
+        let banks = Vec::from_iter(banks.cloned());
+        let (mut file, notes) = reader.read_file(&banks, !spec.only_scores())?;
+        file.check_rows().limit_unusable_rows(source.most_lost)?;
+        file.limit_scores(source.score);
+        (JobInput::Payments(file), notes)
+    } else {
+        let (payments, mut notes) = reader.read_fit_payments(&spec.banks)?;
+        let task = NetworkTask { payments, score: source.score };
+        notes.extend(warn_of_sample(spec, &task));
+        (JobInput::Data(PartyData::Payments(PaymentsPart::Network(task))), notes)
+    };
+    Ok(CheckedInput { input, remarks: notes.into_iter().map(Remark::warning).collect() })
+}
+
 /// Returns warnings about the payments that a job without a kept forest will leave out.
-pub(crate) fn warn_of_sample(spec: &PaymentsJobSpec, task: &NetworkTask) -> Vec<String> {
+fn warn_of_sample(spec: &PaymentsJobSpec, task: &NetworkTask) -> Vec<String> {
     const REMEDY: &str = "A job from `quorate job create --payments` trains on all labelled payments, \
         and gives every other one a score or a reason";
     let days = || task.payments.iter().map(|payment| payment.timestamp / DAY_SECONDS);

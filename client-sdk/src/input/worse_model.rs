@@ -8,11 +8,10 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use quorate_models::internal::{find_regression, write_beside};
 
-use super::data::DataSource;
-use super::own_checks::read_table;
-use crate::learn::data::Dataset;
 use crate::learn::model_file::ModelFile;
 use crate::result_file::write_result;
+use crate::rows::data::Dataset;
+use crate::table::Table;
 
 /// The error for a model that did not replace a better one.
 #[derive(Debug, thiserror::Error)]
@@ -39,35 +38,35 @@ pub struct SavedModel {
     pub warning: Option<String>,
 }
 
-/// Writes `content`, the document of `new`, to `file`. If the model in `file` is clearly better on the table of `party`, the
+/// Writes `content`, the document of `new`, to `file`. If the model in `file` is clearly better on the `table` of `party`, the
 /// document goes beside it.
 ///
 /// # Errors
-/// When a file cannot be written, or the table can no longer be read.
+/// When a file cannot be written, or a column of the table can no longer be decoded.
 pub fn save_model(
     file: &Path,
     (new, content): (&ModelFile, &[u8]),
-    (source, party): (&DataSource, &str),
+    table: Option<&Table>,
+    party: &str,
 ) -> anyhow::Result<SavedModel> {
     let shown = file.display();
     let written =
         |place: std::io::Result<_>| place.with_context(|| format!("cannot write {shown}"));
     let is_model = |model: &ModelFile| model.scores(&Dataset::empty()).is_ok();
     // Reading a device, such as standard output, may never end.
-    let old = file.is_file().then(|| ModelFile::read(file).ok()).flatten();
+    let old = (file.is_file() && table.is_some()).then(|| ModelFile::read(file).ok()).flatten();
     let mut warning = None;
-    if let Some(old) = old.filter(|old| old.job != new.job && is_model(old) && is_model(new)) {
-        let table = match read_table(source, new.schema()?.column_names().map(String::as_str)) {
-            Ok(table) => table,
-            Err(error) => {
-                let place: PathBuf = written(write_beside(file, new.job, content))?;
-                anyhow::bail!(
-                    "the new model is in {}, because it cannot be compared with {shown}: {error}",
-                    place.display()
-                );
-            }
-        };
-        match find_regression(&table, [&old, new], party) {
+    let old = old.filter(|old| old.job != new.job && is_model(old) && is_model(new));
+    if let Some((old, table)) = old.zip(table) {
+        let regression = find_regression(table, [&old, new], party);
+        if let Err(error) = table.check_decoding() {
+            let place: PathBuf = written(write_beside(file, new.job, content))?;
+            anyhow::bail!(
+                "the new model is in {}, because it cannot be compared with {shown}: {error}",
+                place.display()
+            );
+        }
+        match regression {
             Ok(None) => {}
             Ok(Some(cause)) => {
                 let place = written(write_beside(file, new.job, content))?;

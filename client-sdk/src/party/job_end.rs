@@ -16,7 +16,6 @@ use crate::error::PartyError;
 use crate::event::PartyEvent;
 use crate::horizontal::outcome::Finished;
 use crate::input::data::{JobInput, PartyData};
-use crate::input::own_checks::{blame_unread_column, describe_lost_rows};
 use crate::input::payments::PaymentsPart;
 use crate::payments::kept::ForestEnd;
 use crate::payments::{PaymentsFinished, run_forest};
@@ -74,6 +73,21 @@ fn count_unscored(party: &Party, spec: &VerticalSpec, table: &Table, scored: usi
     }
 }
 
+/// `lost` says why the result does not rest on all of the party's data.
+async fn end_rounds(
+    party: &Party,
+    job: Hex32,
+    finished: Finished,
+    rows: Option<Arc<RowBlocks>>,
+    lost: Option<String>,
+) -> JobEnd {
+    let uncounted = match finished.outcome {
+        Outcome::Done => check_counted(party, job.into(), lost).await.err(),
+        _ => None,
+    };
+    JobEnd::Rounds { finished, rows, uncounted }
+}
+
 async fn end_linear(
     party: &Party,
     job: Hex32,
@@ -124,18 +138,21 @@ pub fn run_to_end(party: &Party, job: Hex32, input: JobInput) -> Compiled<'_, Jo
             }
         };
         Ok(match data {
-            PartyData::Rounds(trainer) => {
-                let lost = describe_lost_rows(&trainer, &party.policy.rules());
-                let rows = trainer.share_sealed_rows();
-                let workload = party.workload(job.into()).await?;
-                let blame = blame_unread_column(&trainer);
+            PartyData::Rounds(mut trainer) => {
+                let table = trainer
+                    .table()
+                    .ok_or_else(|| PartyError::Config("the table is not read yet".to_owned()))?;
+                let lost = table.describe_lost_rows(&party.policy.rules());
+                let rows = table.share_sealed_rows();
+                let blame = table.blame_unread_column();
                 let finished = party.run(job.into(), *trainer).await.map_err(blame)?;
-                let lost = lost.or_else(|| describe_unread_vectors(&workload, finished.rounds));
-                let uncounted = match finished.outcome {
-                    Outcome::Done => check_counted(party, job.into(), lost).await.err(),
-                    _ => None,
-                };
-                JobEnd::Rounds { finished, rows, uncounted }
+                end_rounds(party, job, finished, rows, lost).await
+            }
+            PartyData::Vectors(trainer) => {
+                let workload = party.workload(job.into()).await?;
+                let finished = party.run(job.into(), *trainer).await?;
+                let lost = describe_unread_vectors(&workload, finished.rounds);
+                end_rounds(party, job, finished, None, lost).await
             }
             PartyData::Payments(part) => {
                 let ids = match &part {

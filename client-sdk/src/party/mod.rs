@@ -56,16 +56,17 @@ use crate::erasure::erase_job;
 use crate::error::NoColumn;
 pub use crate::error::PartyError;
 pub use crate::event::{Events, PartyEvent};
-use crate::finding::TableFinding;
 pub use crate::horizontal::outcome::{Finished, SumResult};
 use crate::horizontal::repeats::find_earlier_sum;
 pub use crate::horizontal::rounds::{Mean, Rounds};
 use crate::horizontal::rounds::{read_class_rows, read_last_mean};
 use crate::horizontal::run::{JobRun, run_rounds, run_sums};
-use crate::input::data::JobInput;
-pub use crate::input::data::{DataSource, PartyData, reads_first};
+use crate::input::checks::binds_every_job;
+use crate::input::data::{CheckedInput, JobInput};
+pub use crate::input::data::{PartyData, reads_first};
 pub use crate::input::payments::{NetworkTask, PaymentsPart};
-use crate::input::table_check::TableCheck;
+use crate::input::reader::JobReader;
+pub use crate::input::source::DataSource;
 use crate::input::trainer::{LocalTraining, VectorTrainer};
 use crate::learn::model_document::ModelDocument;
 use crate::learn::model_file::ModelFile;
@@ -567,22 +568,20 @@ impl Party {
         manifest: &Manifest,
         source: DataSource,
     ) -> anyhow::Result<Vec<PartyEvent>> {
-        let (_, findings) = self.inspect_table(manifest, source).await?;
-        Ok(findings.iter().map(TableFinding::to_event).collect())
+        let remarks = self.inspect_table(manifest, source).await?.remarks;
+        Ok(remarks.iter().map(PartyEvent::from).collect())
     }
 
     async fn enter_and_read(&self, job: Hash, source: DataSource) -> anyhow::Result<JobInput> {
         let job = admit(&self.peers, &self.policy, job.into(), None).await?;
         let limit = source.find_limit();
-        let table =
-            TableCheck::of_columns(&self.peers, &self.policy, job.manifest(), source).await?;
+        let reader = JobReader::open(&self.policy, self.name(), job.manifest(), source).await?;
         // Nobody can tell from the time how much there is to read.
         if !reads_first(job.manifest()) {
             job.enter(&self.peers).await?;
         }
-        let (data, findings) = self.read_rows(table, job.manifest(), limit).await?;
-        findings.iter().for_each(|finding| self.peers.events.say_finding(finding));
-        Ok(data)
+        let checked = self.read_rows(reader, job.manifest(), limit).await?;
+        Ok(self.report_remarks(checked))
     }
 
     /// Reads a table as a job would, and joins nothing.
@@ -591,25 +590,34 @@ impl Party {
         &self,
         manifest: &Manifest,
         source: DataSource,
-    ) -> anyhow::Result<(JobInput, Vec<TableFinding>)> {
+    ) -> anyhow::Result<CheckedInput> {
         let limit = source.find_limit();
-        let table = TableCheck::of_columns(&self.peers, &self.policy, manifest, source).await?;
-        self.read_rows(table, manifest, limit).await
+        let reader = JobReader::open(&self.policy, self.name(), manifest, source).await?;
+        self.read_rows(reader, manifest, limit).await
     }
 
     async fn read_rows(
         &self,
-        table: TableCheck<'_>,
+        reader: JobReader,
         manifest: &Manifest,
         limit: Option<f64>,
-    ) -> anyhow::Result<(JobInput, Vec<TableFinding>)> {
-        let mut read = table.read_rows().await?;
-        if let (JobInput::Payments(file), Workload::Payments(spec)) = (&read.0, &manifest.workload)
+    ) -> anyhow::Result<CheckedInput> {
+        let mut checked = reader.recall(&self.peers, &self.policy).await?.read_rows().await?;
+        if let (JobInput::Payments(file), Workload::Payments(spec)) =
+            (&checked.input, &manifest.workload)
         {
             let warnings = foretell(&self.peers.store, manifest, spec, file, limit).await?;
-            read.1.extend(warnings.into_iter().map(Remark::warning).map(TableFinding::Remark));
+            checked.remarks.extend(warnings.into_iter().map(Remark::warning));
         }
-        Ok(read)
+        Ok(checked)
+    }
+
+    /// Tells the owner the remarks about an input, and returns that input.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn report_remarks(&self, checked: CheckedInput) -> JobInput {
+        checked.remarks.iter().for_each(|remark| self.peers.events.say_remark(remark));
+        checked.input
     }
 
     /// Checks that the table has a job's columns and may serve it. Reads no row, and sends nothing.
@@ -619,7 +627,13 @@ impl Party {
         manifest: &Manifest,
         source: DataSource,
     ) -> anyhow::Result<()> {
-        TableCheck::of_columns(&self.peers, &self.policy, manifest, source).await.map(drop)
+        JobReader::open(&self.policy, self.name(), manifest, source).await.map(drop)
+    }
+
+    /// Returns whether a fault that the party has found in its table by itself keeps it from a job.
+    #[doc(hidden)]
+    pub async fn is_kept_from(&self, job: Hex32, fault: &Remark) -> Result<bool, PartyError> {
+        Ok(binds_every_job(fault) || self.workload(job.into()).await?.schema().is_some())
     }
 
     /// Returns the rules by which the party reads its table for a job, after it has set or withdrawn that job's `schema`.

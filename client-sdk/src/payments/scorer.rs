@@ -24,7 +24,7 @@ use super::scorer_jobs::ScorerJobs;
 use crate::api::JobSpec;
 use crate::error::PartyError;
 use crate::event::PartyEvent;
-use crate::input::data::DataSource;
+use crate::input::source::DataSource;
 use crate::peers::Peers;
 use crate::policy::Policy;
 use crate::policy::key_rules::name_accounts;

@@ -9,7 +9,6 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::Workload;
 
 use crate::event::PartyEvent;
-use crate::finding::TableFinding;
 use crate::peers::Peers;
 
 const ALERTS_REVEAL: &str = "a query returns only an alert, which depends on a flag only near the threshold. A dishonest \
@@ -36,7 +35,7 @@ impl LeakWarnings {
                 false => (&self.knows_of_alerts, ALERTS_REVEAL),
             };
             if !is_told.swap(true, Ordering::Relaxed) {
-                peers.events.say_finding(&TableFinding::Remark(Remark::note(note)));
+                peers.events.say_remark(&Remark::note(note));
             }
         }
     }

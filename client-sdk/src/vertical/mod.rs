@@ -51,7 +51,6 @@ use crate::error::PartyError;
 use crate::event::PartyEvent;
 use crate::host::Host;
 use crate::learn::LearnError;
-use crate::learn::data::Table;
 use crate::peers::Peers;
 use crate::peers::running_jobs::take_part;
 use crate::policy::Policy;
@@ -60,6 +59,7 @@ use crate::policy::key_rules::choose_key_rule;
 use crate::policy::table_memory::TableMemory;
 use crate::records::{ORDERS, ROWS, SCORES, VERTICAL_MACHINE, WEIGHTS};
 use crate::store::{Batch, StoreError};
+use crate::table::Table;
 use crate::work::Compiled;
 
 /// What a vertical job left at a party.

@@ -27,10 +27,10 @@ use crate::backoff::Backoff;
 use crate::blob::download;
 use crate::error::{NoColumn, PartyError};
 use crate::event::PartyEvent;
-use crate::learn::data::Table;
 use crate::machine::in_context;
 use crate::peers::{Peers, quick};
 use crate::policy::admission::AdmittedJob;
+use crate::table::Table;
 use crate::vectors::bulk_info;
 
 /// A party's tags in one attempt.

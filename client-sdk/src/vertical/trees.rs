@@ -30,7 +30,6 @@ use crate::error::PartyError;
 use crate::event::PartyEvent;
 use crate::host::Host;
 use crate::learn::LearnError;
-use crate::learn::data::Table;
 use crate::peers::Peers;
 use crate::peers::running_jobs::take_part;
 use crate::policy::Policy;
@@ -39,6 +38,7 @@ use crate::policy::key_rules::choose_key_rule;
 use crate::policy::table_memory::TableMemory;
 use crate::records::{OTHERS, ROWS, TREE_MACHINE};
 use crate::store::Batch;
+use crate::table::Table;
 use crate::work::{Compiled, off_thread};
 
 /// Kind of the records of a party's trees, by job and step.

@@ -273,8 +273,8 @@ mod tests {
     use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE};
 
     use super::*;
-    use crate::rows::data::Table;
     use crate::schema_file::inference::infer::{Hints, infer_schema};
+    use crate::table::Table;
 
     /// A bank's rows, of which a share of 4 % are cases; `swapped` writes the classes the other way round.
     fn rows(bank: u32, swapped: bool) -> String {

@@ -1,6 +1,6 @@
 //! Runs a bank's checks on its own rows, and sends nothing.
 //!
-//! [`compare`] and [`choice`] measure what a joint model gains, [`adapt`] adapts it to the bank, and [`month`] checks a monthly
+//! [`compare`] and `choice` measure what a joint model gains, `adapt` adapts it to the bank, and `month` checks a monthly
 //! export.
 
 pub(crate) mod adapt;

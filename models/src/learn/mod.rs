@@ -1,8 +1,7 @@
 //! Has a learner for each workload, and the model file.
 //!
 //! A [`learner`] turns a party's rows into its contribution to a round. [`boost`] has the trees, [`train`] the linear models and
-//! networks, and [`counts`] ID3 and naive Bayes. [`model_file`] and [`model_document`] hold the result. The other folders'
-//! public modules are re-exported here, where releases have them.
+//! networks, and [`counts`] ID3 and naive Bayes. [`model_file`] and [`model_document`] hold the result.
 //!
 //! Every real-number operation is one of +, -, x, / and the square root, in an order fixed by the
 //! data, or an exponential or logarithm of one pure-Rust library. So the same rows, model state,
@@ -55,27 +54,9 @@ mod odd_table_tests;
 mod tests;
 
 pub use crate::error::LearnError;
-pub use crate::judge::compare;
-pub use crate::rows::{fit, positive, split};
-pub use crate::schema_file::inference::{identifiers, infer};
-pub use crate::score::threshold;
 pub use train::{features, model, newton, pooled, steps};
 
 /// Reports how far long work has come.
 pub mod progress {
     pub use crate::progress::*;
-}
-
-/// Rows as a schema sees them.
-pub mod data {
-    pub use crate::rows::data::*;
-    pub use crate::schema_file::inference::infer::{
-        Hints, INFERRED_CLASSES, INFERRED_LEVELS, Inferred, LeftOut, RESERVED, infer,
-        infer_columns, infer_schema, infer_to_send,
-    };
-}
-
-/// Models as files that other scoring systems read: ONNX, PMML and SQL.
-pub mod export {
-    pub use crate::export::*;
 }

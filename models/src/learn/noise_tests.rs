@@ -28,9 +28,10 @@ use super::plaintext_reference::{FrozenSet, plain_sum, replay};
 use super::sweep::{Draws, NoiseRegime, Setting, by_epsilon, by_parties, shared_evenly, spread};
 use super::tests::{data_file, toy};
 use super::train::contribution;
-use crate::rows::data::{Dataset, Table};
+use crate::rows::data::Dataset;
 use crate::rows::split::hold_out;
 use crate::schema_file::inference::infer::{Hints, infer_schema};
+use crate::table::Table;
 
 const JOB: Hash = Hash([9; 32]);
 

@@ -166,9 +166,10 @@ mod tests {
 
     use super::*;
     use crate::learn::pooled::pooled_logistic;
-    use crate::rows::data::{Dataset, Table, number};
+    use crate::rows::data::Dataset;
     use crate::rows::split::hold_out;
     use crate::schema_file::inference::infer::{Hints, infer_schema};
+    use crate::table::{Table, number};
 
     #[test]
     fn a_seed_gives_the_same_bytes_everywhere() {

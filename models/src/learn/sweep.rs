@@ -23,8 +23,9 @@ use super::learner::{Model, RoundInput, contribute};
 use super::metrics::{Fit, fit, predict};
 use super::plaintext_reference::Learners;
 use crate::cores::on_all_cores;
-use crate::rows::data::{Dataset, Table};
+use crate::rows::data::Dataset;
 use crate::rows::split::{PartySplit, share_out};
+use crate::table::Table;
 
 /// Who adds how much noise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -13,15 +13,15 @@ use quorate_protocols::workload::{
 
 use super::LearnError;
 use super::features::{Design, local_moments};
-use super::metrics::auc;
-use super::metrics::evaluate;
+use super::metrics::{auc, evaluate};
 use super::model::Net;
 use super::plaintext_reference::{FrozenSet, alone, plain_sum, replay};
 use super::pooled::{export_model_json, pooled_logistic};
 use super::train::contribution;
-use crate::rows::data::{Dataset, NOT_COUNTED, Table};
+use crate::rows::data::{Dataset, NOT_COUNTED};
 use crate::rows::split::{PartySplit, hold_out, share_out};
 use crate::schema_file::inference::infer::{Hints, infer_schema};
+use crate::table::Table;
 
 const JOB: Hash = Hash([9; 32]);
 

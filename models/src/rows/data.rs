@@ -8,12 +8,12 @@ use quorate_protocols::workload::{
     Column, ColumnKind, ColumnRole, Missing, Quantity, Schema, Workload,
 };
 
-pub use crate::table::{Table, is_missing, number};
-
 use super::role_column::read_role;
 use crate::error::LearnError;
+use crate::remark::{Remark, RemarkExtent, RemarkKind};
 use crate::table::{
-    Cell, CellValue, ColumnNumbers, Dates, DerivedTimes, LevelIndex, canonical, range,
+    Cell, CellValue, ColumnNumbers, Dates, DerivedTimes, LevelIndex, Table, canonical, is_missing,
+    range,
 };
 
 /// Steps from -1 to 0 of a target that is a number.
@@ -68,6 +68,19 @@ impl UnusableValues {
     #[must_use]
     pub fn share(&self) -> f64 {
         (self.clipped + self.unknown) as f64 / self.rows.max(1) as f64
+    }
+
+    /// Returns the warning about these values.
+    #[must_use]
+    pub fn to_remark(&self) -> Remark {
+        let Self { rows, clipped, unknown, missing, .. } = *self;
+        let kind = match (unknown, missing) {
+            (0, 0) => RemarkKind::ClippedValues,
+            (_, 0) => RemarkKind::UnknownValues,
+            _ => RemarkKind::MissingValues,
+        };
+        let extent = Some(RemarkExtent::Values { rows, clipped, unknown, missing });
+        Remark { extent, ..Remark::warning(self.to_string()).about(kind, &self.column) }
     }
 }
 

@@ -1,11 +1,11 @@
 //! Reads a table as one job sees it: the rows that count, and their values as numbers and levels.
 //!
-//! [`data`] reads rows by a schema, and [`fit`] checks that they suit a job. [`table_read`] and [`blocks`] do the same for
-//! tables that exceed the memory, and [`shards`] for those on a cluster.
+//! [`data`] reads rows by a schema, and [`fit`] checks that they suit a job. `table_read` and `blocks` do the same for
+//! tables that exceed the memory, and `shards` for those on a cluster.
 
 pub(crate) mod blocks;
 pub(crate) mod customers;
-pub(crate) mod data;
+pub mod data;
 pub(crate) mod expected;
 pub mod fit;
 pub mod positive;

@@ -1,7 +1,7 @@
 //! Splitting one file into held-out rows and the rows of each party, for demos and tests.
 
-use super::data::Table;
 use crate::error::LearnError;
+use crate::table::Table;
 use crate::table::natural_order;
 
 /// How training rows are shared out among parties.

@@ -38,6 +38,7 @@ use crate::table::{
 pub use agreement::{SchemaCheck, agree_on};
 pub use document::SchemaDocument;
 pub use inference::request::{InferredFile, SchemaRequest};
+pub use inference::{identifiers, infer};
 use keys::SchemaKeys;
 
 /// What a party tells of its columns; as a TOML file.

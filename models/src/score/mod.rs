@@ -1,6 +1,6 @@
 //! Applies a finished model to a table.
 //!
-//! [`scored_table`] is the entry. It reads rows with [`scoring`], judges them with [`input_check`], and chooses alerts with
+//! `scored_table` is the entry. It reads rows with [`scoring`], judges them with `input_check`, and chooses alerts with
 //! [`threshold`].
 
 pub(crate) mod input_check;

@@ -5,12 +5,11 @@ use quorate_protocols::fedv::linear::{PartyFeatures, Targets};
 use quorate_protocols::workload::{
     Block, Column, ColumnPart, LabelPrivacy, TargetKind, VerticalSpec,
 };
-
 use serde::{Deserialize, Serialize};
 
 use crate::learn::LearnError;
-use crate::rows::data::{ColumnReader, Table, UnusableValues};
-use crate::table::LevelIndex;
+use crate::rows::data::{ColumnReader, UnusableValues};
+use crate::table::{LevelIndex, Table};
 
 /// The features of `rows` of `table`, in that order; `trained` says which of them have a label.
 ///

@@ -7,8 +7,8 @@ use super::block::{model_features, targets};
 use super::plaintext_reference::JoinedRows;
 use crate::learn::LearnError;
 use crate::learn::metrics::{auc, macro_auc};
-use crate::rows::data::Table;
 use crate::rows::split::hold_out;
+use crate::table::Table;
 
 /// Probabilities or decision values of scores at scale 2^36: per output one for each of `rows` rows.
 #[must_use]

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::block::{bin_ends, standards};
 use crate::learn::LearnError;
 use crate::learn::features::names_of;
-use crate::rows::data::Table;
+use crate::table::Table;
 
 /// What the values of a score are called: classes, the positive one alone of two; the target, if it is a number.
 #[must_use]

@@ -16,7 +16,7 @@ use super::block::{fill_targets, model_features};
 use super::identify::IdentifierRule;
 use super::plaintext_reference::{JoinedRows, Seeds};
 use crate::learn::LearnError;
-use crate::rows::data::Table;
+use crate::table::Table;
 
 /// What one party of a replayable job writes down.
 ///

@@ -19,8 +19,8 @@ use quorate_protocols::workload::{Column, VerticalSpec};
 use super::block::{fill_targets, targets};
 use super::identify::IdentifierRule;
 use crate::learn::LearnError;
-use crate::rows::data::Table;
 use crate::rows::fit::{key, left_out, lowest, readable_rows, too_many};
+use crate::table::Table;
 
 /// Rows to compare.
 pub struct OwnRows {

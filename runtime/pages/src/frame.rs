@@ -2,7 +2,9 @@
 
 use core::fmt::{self, Display};
 
-use crate::Escaped;
+use maud::{Html, ToHtml as _};
+
+use crate::{Clean, Escaped};
 
 /// A report fetches nothing and runs nothing.
 const REPORT_HEAD: &str = concat!(
@@ -10,6 +12,9 @@ const REPORT_HEAD: &str = concat!(
     include_str!("style.css"),
     "</style>"
 );
+
+/// The control characters of a text with several lines.
+const KEPT_CONTROLS: [char; 3] = ['\t', '\r', '\n'];
 
 /// The end of a page that [`open`] began.
 pub const CLOSE: &str = "</main></body></html>\n";
@@ -23,10 +28,18 @@ fn begin_document(title: &str, head_html: &str) -> String {
     )
 }
 
-/// Renders a page that brings its own style in `head_html`.
+/// Renders a page that brings its own style in `head`.
+///
+/// Its templates escape what users have written. Here their control characters and overrides of direction become visible too.
 #[must_use]
-pub fn document(title: &str, head_html: &str, body_html: &str) -> String {
-    format!("{}{body_html}</body></html>\n", begin_document(title, head_html))
+pub fn document(title: &str, head: &Html, body: &Html) -> String {
+    let mut page = begin_document(title, &head.to_html().into_string());
+    for piece in body.to_html().into_string().split_inclusive(KEPT_CONTROLS) {
+        let text = piece.trim_end_matches(KEPT_CONTROLS);
+        page += &Clean(text).to_string();
+        page += &piece[text.len()..];
+    }
+    page + "</body></html>\n"
 }
 
 /// Writes the beginning of a report.
@@ -41,7 +54,7 @@ pub fn open(f: &mut fmt::Formatter<'_>, title: &str) -> fmt::Result {
 #[must_use]
 pub fn report(title: &str, subtitle_html: impl Display, parts_html: &[String]) -> String {
     let header = format!("<header><h1>{}</h1><p>{subtitle_html}</p></header>", Escaped(title));
-    document(title, REPORT_HEAD, &format!("<main>{header}{}</main>", parts_html.concat()))
+    format!("{}<main>{header}{}{CLOSE}", begin_document(title, REPORT_HEAD), parts_html.concat())
 }
 
 /// Renders a part of a report under its heading.

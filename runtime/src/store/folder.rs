@@ -284,8 +284,10 @@ async fn copy_by(from: &Path, to: &Path, held: &Path) -> Result<(), StoreError> 
             let name = entry.file_name();
             let is_database = name.to_string_lossy().starts_with(DATABASE);
             // The operator's token would let every reader of the copy into the running service.
-            let is_of_process =
-                name == "lock" || name == "operator.token" || name == "operator.new";
+            let is_of_process = name == "lock"
+                || name == "operator.token"
+                || name == "operator.new"
+                || quorate_files::is_staged(&name);
             if entry.path().is_file() && !is_database && !is_of_process {
                 copied(&entry.path(), &to.join(name))?;
             }

@@ -709,13 +709,11 @@ fn open_private(path: &Path) -> Result<File, StoreError> {
 /// Replaces the file `name` in `dir`, atomically and durably.
 #[cfg(feature = "shared")]
 fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), StoreError> {
-    use std::io::Write as _;
+    use quorate_files::{OWNER_ONLY, StagedFile};
     let path = dir.join(name);
-    let staged = path.with_extension("new");
-    let mut file = open_private(&staged)?;
-    let written =
-        file.set_len(0).and_then(|()| file.write_all(bytes)).and_then(|()| file.sync_all());
-    written.and_then(|()| std::fs::rename(&staged, &path)).map_err(StoreError::io(&path))?;
+    StagedFile::beside(&path, OWNER_ONLY)
+        .and_then(|new| new.commit(bytes))
+        .map_err(StoreError::io(&path))?;
     sync_dir(dir)
 }
 

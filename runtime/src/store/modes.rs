@@ -44,17 +44,9 @@ pub(super) fn close(dir: &Path) -> Result<(), StoreError> {
 /// Whether a name in the folder is the store's: beside the database lie its log and index.
 fn is_ours(name: &OsStr) -> bool {
     // A service leaves its operator's token and its root there.
-    let beside = [
-        "lock",
-        BLOBS,
-        super::MOVED,
-        "moved.new",
-        "operator.token",
-        "operator.new",
-        "root.pem",
-        "root.new",
-    ];
+    let beside = ["lock", BLOBS, super::MOVED, "operator.token", "root.pem"];
     beside.iter().any(|own| name == *own)
+        || quorate_files::is_staged(name)
         || name.as_encoded_bytes().starts_with(DATABASE.as_bytes())
 }
 

@@ -2,12 +2,13 @@
 
 use quorate_client::api::Hex32;
 use quorate_client::internal::save_model;
-use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::learner::{TrainingRequest, USUAL};
 use quorate_client::learn::model_file::{FORMAT, ModelFile};
 use quorate_client::learn::plaintext_reference::alone;
 use quorate_client::party::DataSource;
-use quorate_client::table::TableOrigin;
+use quorate_client::rows::data::Dataset;
+use quorate_client::schema_file::infer::{Hints, infer_schema};
+use quorate_client::table::Table;
 use quorate_protocols::workload::{
     BoostSpec, DEFAULT_CODE, JobTerms, RealTarget, Schema, Workload,
 };
@@ -74,8 +75,8 @@ fn replaces(old: &ModelFile, new: &ModelFile, own: &str) -> bool {
     let [before, content] = [old, new].map(|model| serde_json::to_vec(model).unwrap());
     std::fs::write(&file, &before).unwrap();
     std::fs::write(&data, format!("{HEADER}{own}")).unwrap();
-    let source = DataSource::from(TableOrigin::File(data));
-    let saved = save_model(&file, (new, &content), (&source, "bank")).unwrap();
+    let table = DataSource::from(data).read_table([]).unwrap();
+    let saved = save_model(&file, (new, &content), Some(&table), "bank").unwrap();
     assert_eq!(saved.warning, None);
     assert!(std::fs::read(&saved.place).unwrap() == content);
     assert_eq!(std::fs::read(&file).unwrap() == before, saved.worse.is_some());

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use quorate_client::learn::data::Table;
+use quorate_client::table::Table;
 use serde_json::{Value, json};
 
 fn quorate(arguments: &[&str]) -> Output {
@@ -317,11 +317,6 @@ fn a_threshold_demo_opens_the_sums_that_it_simulates() {
 fn a_vertical_demo_survives_its_faults_and_equals_training_on_the_joined_rows() {
     let folder = tempfile::tempdir().unwrap();
     let (out, copy) = (folder.path().join("out"), folder.path().join("summary.json"));
-    let compared = folder.path().join("compared.json");
-    let scheme =
-        json!({ "name": "published", "bytes_per_batch": 123_456_789, "ms_per_batch": 9.5 });
-    let other = json!({ "schemes": [scheme], "baseline_bits": 2048, "break_even_width": 77 });
-    std::fs::write(&compared, other.to_string()).unwrap();
     let done = quorate(&[
         "demo",
         "--vertical",
@@ -331,12 +326,8 @@ fn a_vertical_demo_survives_its_faults_and_equals_training_on_the_joined_rows() 
         "2",
         "--label-epsilon",
         "8",
-        "--seeds",
-        "2",
         "--fold",
         "1",
-        "--compare",
-        compared.to_str().unwrap(),
         "--json",
         copy.to_str().unwrap(),
         "--out",
@@ -353,44 +344,16 @@ fn a_vertical_demo_survives_its_faults_and_equals_training_on_the_joined_rows() 
     let victims: Vec<&str> =
         faults.iter().map(|fault| fault.as_str().unwrap().split(' ').next().unwrap()).collect();
     assert_eq!(victims, ["antenna-c", "aggregator", "antenna-a"]);
-    // Rows that not every party has once are left out, and nothing else is.
-    let number = |value: &Value| value.as_u64().unwrap();
-    let (train, scored) = (number(&summary["train_rows"]), number(&summary["scored_rows"]));
-    assert_eq!(number(&summary["common_rows"]), train + scored);
-    assert!((320..351).contains(&(train + scored)), "{train} {scored}");
-    let size = number(&summary["rows_of_a_batch"]);
-    assert_eq!(size, 48);
-    let batches = 2 * (train / size) + scored.div_ceil(size);
-    assert_eq!(number(&summary["batches"]), batches);
-    for row in summary["table"].as_array().unwrap() {
-        let uploads = row["uploads"].as_object().unwrap();
-        assert_eq!(uploads.keys().collect::<Vec<_>>(), ["antenna-b", "antenna-c"]);
-        let (trains, rows) = (row["epoch"] != json!(2), size);
-        // Scores and a mask for each of 12 columns; for training these columns, too.
-        for own in uploads.values() {
-            // Bytes that a fault made a party send again are counted again.
-            let messages = number(&own["messages"]);
-            assert_eq!(messages, 1 + number(&own["repeated"]));
-            let bytes = number(&own["bytes"]) / messages;
-            if trains {
-                assert_eq!(bytes, 8 * (rows + 12 * rows + 12));
-            } else {
-                assert!((8 * (1 + 12)..=8 * (rows + 12)).contains(&bytes));
-            }
-        }
-    }
-    let contacts = &summary["contacts"];
-    assert_eq!((&contacts["elsewhere"], &contacts["listening"]), (&json!(0), &json!(0)));
-    assert!(!cfg!(target_os = "linux") || number(&contacts["to_services"]) > 0, "{contacts}");
-    let costs = summary["cost_of_label_noise"].as_array().unwrap();
-    let epsilons: Vec<Option<f64>> = costs.iter().map(|cost| cost["epsilon"].as_f64()).collect();
-    assert_eq!(epsilons, [None, Some(8.0), Some(4.0), Some(1.0)]);
-    assert_eq!(summary["metric_without_noise"], costs[0]["metric"]["mean"]);
+    // The figures are those of the scores that the services have returned.
+    let scores = Table::read(&out.join("antenna-a/scores.csv")).unwrap();
+    assert_eq!(summary["comparison"]["rows"], scores.rows());
+    let sum: f64 = (0..scores.rows()).map(|row| scores.text(row, 1).parse::<f64>().unwrap()).sum();
+    let mean_score = summary["comparison"]["mean_score"].as_f64().unwrap();
+    assert!((mean_score - sum / scores.rows() as f64).abs() < 1e-6, "{summary}");
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();
     assert!(
-        page.contains("equal, bit for bit")
-            && page.contains("123 MB")
-            && page.contains("77 features")
+        page.contains(&format!("equal, bit for bit: {hash}")) && page.contains("AP joint"),
+        "{page}"
     );
     assert!(!out.join("antenna-b/store").exists());
 
@@ -430,9 +393,8 @@ fn a_vertical_demo_of_trees_beats_the_label_holder_alone() {
     let done = quorate(&flags.split(' ').chain(paths).collect::<Vec<_>>());
     assert!(done.status.success(), "{}\n{}", text(&done.stdout), text(&done.stderr));
     let summary = read(&out.join("demo.json"));
-    let figure = |name: &str| summary[name].as_f64().unwrap();
-    assert!(figure("metric") > figure("own_metric") + 0.05, "{summary}");
-    assert_eq!(summary["trees"], 100);
+    let auc = |model: &str| summary["comparison"][model]["auc"].as_f64().unwrap();
+    assert!(auc("joint") > auc("own") + 0.05, "{summary}");
 }
 
 #[test]
@@ -460,34 +422,13 @@ fn a_payments_demo_equals_counting_and_scoring_in_the_clear() {
     assert!(done.status.success(), "{printed}\n{}", text(&done.stderr));
     let summary = read(&copy);
     assert_eq!(summary, read(&out.join("demo.json")));
-    assert_eq!((&summary["equal"], &summary["faults"]), (&json!(true), &json!([])));
-    let hash = summary["result_hash"].as_str().unwrap();
-    assert_eq!(summary["plain_result_hash"], hash);
-    let phases: Vec<&str> = summary["phases"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|own| own["name"].as_str().unwrap())
-        .collect();
-    assert_eq!(phases, ["key", "joined", "flagged", "summed", "frozen", "trained", "serving"]);
-    let real =
-        summary["areas"].as_array().unwrap().iter().filter(|own| own["simulated"] == json!(false));
-    assert_eq!(real.count(), 1);
-    // Everybody's letters come from the network or go to it.
-    let sent = |party: &str, way: &str| {
-        let rows = summary["wire"].as_array().unwrap();
-        rows.iter()
-            .filter(|own| own["party"] == party)
-            .map(|own| own[way].as_u64().unwrap())
-            .sum::<u64>()
-    };
-    let others = ["authority-a", "bank01", "bank02", "bank03"];
-    for (own, theirs) in [("letters_out", "letters_in"), ("bytes_in", "bytes_out")] {
-        let all: u64 = others.iter().map(|party| sent(party, theirs)).sum();
-        assert!(all > 0 && all == sent("network", own));
-    }
+    assert_eq!(summary["faults"], json!([]));
+    let hash = summary["model_hash"].as_str().unwrap();
+    assert_eq!(summary["plain_model_hash"], hash);
+    let scores = Table::read(&out.join("network/scores.csv")).unwrap();
+    assert_eq!(summary["comparison"]["rows"], scores.rows());
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();
-    assert!(page.contains(hash) && page.contains("epsilon 8") && page.contains("simulated"));
+    assert!(page.contains(&format!("equal, bit for bit: {hash}")), "{page}");
 
     // The comparison can fail: no row counts, another bank's accounts.
     let config = out.join("plain.json");

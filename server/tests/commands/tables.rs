@@ -1,9 +1,9 @@
 //! Runs the tutorial and the guide, and trains on tables over several months.
 
-use quorate_client::learn::data::Table;
 use quorate_client::learn::metrics::auc;
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::portfolio;
+use quorate_client::table::Table;
 use quorate_tests::testbed::{ANY_JOB, reserve_ports};
 
 use super::*;

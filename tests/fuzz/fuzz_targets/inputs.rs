@@ -2,9 +2,11 @@
 #![no_main]
 use libfuzzer_sys::fuzz_target;
 use quorate_client::api::{self, JobSpec, PartyView};
-use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_client::learn::model_file::ModelFile;
+use quorate_client::rows::data::Dataset;
+use quorate_client::schema_file::infer::{Hints, infer_schema};
 use quorate_client::schema_file::{PartySchema, agree_on};
+use quorate_client::table::Table;
 use quorate_protocols::wire::decode;
 
 fuzz_target!(|data: &[u8]| {

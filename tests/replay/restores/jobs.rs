@@ -5,7 +5,7 @@ use quorate_client::api::{JobSpec, PrivacyTable, SumTable};
 use quorate_client::party::DEFAULT_DATA_SET;
 use quorate_client::party::{Party, PartyConfig};
 use quorate_client::store::Store;
-use quorate_client::trainer::CsvTrainer;
+use quorate_client::trainer::TableTrainer;
 use quorate_crypto::merkle::Hash;
 use quorate_protocols::job::Outcome;
 use quorate_protocols::policy::{Mechanism, NoiseSpec, Unit};
@@ -45,7 +45,7 @@ impl PartyTask {
                 let own = &party.name().as_str()[1..];
                 let rows = Vec::from_iter((10..35).map(|row| format!("{row}{own},{}", row % 2)));
                 std::fs::write(&file, format!("amount,fraud\n{}\n", rows.join("\n")))?;
-                let trainer = WithoutMemory(CsvTrainer::new(party.name().clone(), file));
+                let trainer = WithoutMemory(TableTrainer::new(party.name().clone(), file));
                 let outcome = party.run(job, trainer).await?.outcome;
                 ensure!(outcome == Outcome::Done, "{outcome:?}");
             }

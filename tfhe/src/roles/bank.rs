@@ -9,11 +9,11 @@ use quorate_protocols::pv4fad::Side;
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::wire::{Signed, decode, decode_own, encode};
 
+use super::Progress;
+use super::letters::{Content, KeyOffer, LABELS_PER_KEY, LIMIT_REACHED, Letter, send};
 use crate::bank::{TfhePublicKey, encrypt_classes};
 use crate::table::Answers;
 use crate::wire::{AskedAccount, Header, MessageKind, asked_accounts, side_byte};
-use super::Progress;
-use super::letters::{Content, KeyOffer, LABELS_PER_KEY, LIMIT_REACHED, Letter, send};
 
 /// A question under a key that the key holder has made for it.
 struct Question {

@@ -133,8 +133,7 @@ impl TableFlags {
         let schema =
             self.schema.as_deref().map(SchemaDocument::read).transpose()?.unwrap_or_default();
         let schema = schema.to_payments()?;
-        let mut source = DataSource::from(TableOrigin::File(self.data.clone()));
-        (source.options, source.own) = (schema.declare_formats(source.options), schema.file.own());
+        let source = DataSource::from(self.data.clone()).with_schema(&schema);
         let party = self.party.connect(Some(&self.key_holder)).await?;
         let input = party.bring_input(self.party.job.into(), source).await?;
         Ok((party, input))

@@ -6,7 +6,9 @@ use std::time::Instant;
 
 use anyhow::{Context as _, bail, ensure};
 use quorate_client::clock::os_rng;
-use quorate_client::internal::{Arrival, LabelJob, PaymentFile, PaymentScore, count_unscored, name_accounts};
+use quorate_client::internal::{
+    Arrival, LabelJob, PaymentFile, PaymentScore, count_unscored, name_accounts,
+};
 use quorate_client::party::PartyError;
 use quorate_client::result_file::replace_file;
 use quorate_models::payments::record::Payment;
@@ -18,11 +20,11 @@ use quorate_protocols::wire::{Name, Signed, decode, decode_own, encode};
 use rand_core::Rng as _;
 use tokio::task::block_in_place;
 
+use super::Progress;
+use super::letters::{Content, KeyOffer, LABELS_PER_KEY, LIMIT_REACHED, Letter, send};
 use crate::network::{EncryptedRow, Network, RowSide, TfheQuery};
 use crate::table::AnswerTable;
 use crate::wire::{AskedAccount, MAX_TEXT, QueryId};
-use super::Progress;
-use super::letters::{Content, KeyOffer, LABELS_PER_KEY, LIMIT_REACHED, Letter, send};
 
 /// How often a batch is asked, if the key holder restarts in its middle.
 const ATTEMPTS: usize = 3;

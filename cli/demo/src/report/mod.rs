@@ -6,31 +6,21 @@
 
 mod attacks;
 mod page;
-mod payments;
 #[cfg(test)]
 mod tests;
 mod threshold;
 mod trees;
-mod vertical;
 
-use quorate_protocols::security_properties::SecurityProperties;
+use quorate_pages::{Clean, bytes};
 use serde::Serialize;
 
 pub(crate) use quorate_pages::number;
-use quorate_pages::{Clean, bytes};
 pub use quorate_pages::{Curve, Escaped, MeanAndDeviation};
 
 pub use attacks::{AttackReport, AttackRow, render_attack_html};
 pub(crate) use attacks::{DefenceRow, DefenceTable};
-pub use payments::{
-    AreaRow, HandledRow, PaymentsPhaseRow, PaymentsReport, WireRow, render_payments_html,
-};
 pub use threshold::{RealRound, RealRun, RegimeRow, ThresholdReport, render_threshold_html};
 pub use trees::TreeFigures;
-pub use vertical::{
-    AloneRow, CostRow, EpochRow, RoleRow, SchemeComparison, SchemeRow, TrafficRow, VerticalReport,
-    render_vertical_html,
-};
 
 /// All that the demo's report shows.
 #[derive(Clone, Debug, Serialize)]
@@ -160,11 +150,6 @@ pub fn render_html(report: &DemoReport) -> String {
 #[must_use]
 pub fn render_trees_html(report: &DemoReport, trees: &TreeFigures) -> String {
     page::render(report, Some(trees))
-}
-
-pub(crate) fn list_roles(card: &SecurityProperties) -> Vec<RoleRow> {
-    let roles = card.guarantees.iter();
-    roles.map(|row| RoleRow { role: row.role.to_owned(), learns: row.learns.to_owned() }).collect()
 }
 
 /// The heading over lines of [`render_table`].

@@ -1,11 +1,11 @@
 //! The page: summary, plots, participation, tables.
 
 use quorate_pages::{
-    self as pages, BarPart, Escaped, HtmlTable, SvgChart, bytes, figure, millis, note, number,
-    section, tiles, verdict,
+    self as pages, BarPart, Escaped, Html, HtmlTable, SvgChart, bytes, figure, millis, note,
+    number, section, tiles, verdict,
 };
 
-use super::{AttemptMillis, DemoReport, PartyRow, RoleRow, RoundRow, TreeFigures};
+use super::{AttemptMillis, DemoReport, PartyRow, RoundRow, TreeFigures};
 
 pub(super) fn render(report: &DemoReport, trees: Option<&TreeFigures>) -> String {
     let subtitle =
@@ -38,14 +38,6 @@ pub(super) fn arrange(label: &str, figures_html: &[String]) -> String {
 /// Renders a table under its title and above its note.
 pub(super) fn annotate<Row>(title: &str, table: &HtmlTable<'_, Row>, note_html: &str) -> String {
     section(title, format!("{table}{}", note(note_html)))
-}
-
-/// Renders the table of what each role learns, above a note.
-pub(super) fn roles(roles: &[RoleRow], note_html: &str) -> String {
-    let table =
-        HtmlTable::new(roles).heading("role", |row| &row.role).text("learns", |row| &row.learns);
-    let note = format!("Taken from the protocol’s security properties. {note_html}");
-    annotate("What each role learns", &table, &note)
 }
 
 fn summary(report: &DemoReport) -> String {
@@ -181,7 +173,7 @@ fn participation(report: &DemoReport) -> String {
                 Presence::Missing => ("out", "✕", "missing"),
                 Presence::Absent => ("none", "·", "not yet a member"),
             };
-            format!("<td class=\"{class}\" title=\"{word}\"><span aria-label=\"{word}\" role=\"img\">{sign}</span></td>")
+            Html::from_already_escaped(format!("<td class=\"{class}\" title=\"{word}\"><span aria-label=\"{word}\" role=\"img\">{sign}</span></td>"))
         });
     }
     let legend = "● in the sum, ✕ missing, ↩ returned, + joined late, · not yet a member";

@@ -1,6 +1,6 @@
 //! What boosted trees rest on, and how far their probabilities can be believed.
 
-use quorate_pages::{HtmlTable, Plot, figure, make_curve};
+use quorate_pages::{Html, HtmlTable, Plot, figure, make_curve};
 
 use super::page::arrange;
 
@@ -57,7 +57,10 @@ impl TreeFigures {
         let importance = HtmlTable::new(self.importance.iter().take(COLUMNS))
             .heading("column", |(column, _)| column)
             .markup("share of the contributions on held-out rows", |(_, share)| {
-                format!("<meter value=\"{share:.4}\"></meter> {:.1} %", 100.0 * share)
+                Html::from_already_escaped(format!(
+                    "<meter value=\"{share:.4}\"></meter> {:.1} %",
+                    100.0 * share
+                ))
             });
         let mut figures = vec![figure(|f| calibration.draw(f))];
         figures.push(figure(|f| write!(f, "<h3>Importance</h3>{importance}")));

@@ -12,11 +12,12 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use quorate_client::api::JobSpec;
 use quorate_client::learn::LearnError;
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::metrics::{Metrics, judge};
 use quorate_client::learn::plaintext_reference::{ValueSource, alone, replay_sealed_with};
 use quorate_client::learn::pooled::pooled_logistic;
-use quorate_client::table::ReadOptions;
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::{ReadOptions, Table};
+use quorate_launcher::faults::FaultSchedule;
 use quorate_launcher::fleet::{COLLUDERS, K_MIN};
 use quorate_launcher::supervisor::until_stopped;
 use quorate_launcher::value_noise::{SealedCourse, ValueNoise};
@@ -29,7 +30,6 @@ use record::RoundsProgress;
 use verdict::Verdict;
 
 use crate::data::{CREDIT, FEW_ROWS, INVENTED, InputTable, LearningSource, PreparedData};
-use crate::faults::FaultSchedule;
 use crate::harness::{DemoHarness, start_parties};
 use crate::watch::watch;
 

@@ -10,11 +10,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::model_file::ModelFile;
 use quorate_client::learn::plaintext_reference::{
     FrozenSet, ValueSource, replay, replay_sealed_with,
 };
+use quorate_client::rows::data::Dataset;
+use quorate_client::table::Table;
 use quorate_crypto::fixed::FixedPoint;
 use quorate_crypto::merkle::Hash;
 use quorate_launcher::value_noise::ValueNoise;

@@ -2,12 +2,13 @@
 //! parties.
 
 use anyhow::Context as _;
-use quorate_client::learn::data::{Dataset, Table};
 use quorate_client::learn::metrics::Fit;
-use quorate_client::learn::split::hold_out;
 use quorate_client::learn::sweep::{
     EPSILONS, NoiseRegime, PARTIES, Setting, SweepCell, by_epsilon, by_parties,
 };
+use quorate_client::rows::data::Dataset;
+use quorate_client::rows::split::hold_out;
+use quorate_client::table::Table;
 use quorate_protocols::wire::Name;
 use tokio::sync::oneshot;
 

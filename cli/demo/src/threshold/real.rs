@@ -7,6 +7,7 @@ use quorate_client::api::{JobSpec, JobStatus, PrivacyTable, RoundReport, Thresho
 use quorate_client::clock::noise_seed;
 use quorate_client::learn::sweep::{Draws, NoiseRegime, Setting};
 use quorate_crypto::merkle::hash_parts;
+use quorate_launcher::faults::FaultSchedule;
 use quorate_launcher::fleet::{COLLUDERS, Fleet, K_MIN};
 use quorate_launcher::job::{AggregatorClient, WatchedRound};
 use quorate_protocols::job::Manifest;
@@ -18,7 +19,6 @@ use quorate_protocols::wire::Name;
 
 use super::{DATA_SET, TrainingPlan};
 use crate::data::DemoBank;
-use crate::faults::FaultSchedule;
 use crate::harness::{DemoHarness, start_parties};
 use crate::report::{RealRound, RealRun, number};
 use crate::watch::{Chronicle, watch};

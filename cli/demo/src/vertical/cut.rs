@@ -2,13 +2,13 @@
 //! some of them missing and some twice.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
-use quorate_client::learn::data::Table;
 use quorate_client::learn::portfolio;
-use quorate_client::learn::split::hold_out;
 use quorate_client::learn::sweep::party_name;
+use quorate_client::rows::split::hold_out;
+use quorate_client::table::Table;
 use quorate_models::vertical::identify::IdentifierRule;
 use quorate_models::vertical::replay::join;
 use quorate_protocols::wire::Name;
@@ -17,6 +17,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use crate::data::LearningSource;
+use crate::staged::{DemoParty, KnownColumns};
 
 /// The column that identifies a row at every party.
 pub(super) const IDENTIFIER: &str = "id";
@@ -177,43 +178,14 @@ fn even(columns: &[Column], parties: usize) -> Vec<(String, Vec<String>)> {
     (0..parties).map(|party| (party_name(party), names(place(party), place(party + 1)))).collect()
 }
 
-/// One party's file.
-#[derive(Debug)]
-pub(super) struct PartyFile {
-    /// Its name.
-    pub(super) name: Name,
-    /// Its folder.
-    pub(super) folder: PathBuf,
-    /// For each row of its file, from 0, the row of the whole table.
-    pub(super) rows: Vec<usize>,
-}
-
-impl PartyFile {
-    /// Its rows.
-    pub(super) fn data(&self) -> PathBuf {
-        self.folder.join("data.csv")
-    }
-
-    /// What it writes down for whoever repeats the job.
-    pub(super) fn replay(&self) -> PathBuf {
-        self.folder.join("replay.json")
-    }
-
-    /// Where the label holder writes its scores.
-    pub(super) fn scores(&self) -> PathBuf {
-        self.folder.join("scores.csv")
-    }
-}
-
 /// The files of all parties.
 #[derive(Debug)]
 pub(super) struct PartyFiles {
     /// The label holder's first, as the blocks are.
-    pub(super) parties: Vec<PartyFile>,
+    pub(super) parties: Vec<DemoParty>,
+    pub(super) known: KnownColumns,
     /// Rows of the whole table that every party has once: those with a label.
     pub(super) train: Vec<usize>,
-    /// And those without.
-    pub(super) test: Vec<usize>,
 }
 
 impl PartyFiles {
@@ -240,19 +212,19 @@ impl PartyFiles {
             source.target != IDENTIFIER,
             "the column {IDENTIFIER:?} identifies rows and cannot be the target"
         );
-        let (train, test) = hold_out(table, fold)?;
+        let (_, test) = hold_out(table, fold)?;
         let hidden: BTreeSet<usize> = test.iter().copied().collect();
         let target = table.position(&source.target)?;
         let mut parties = Vec::with_capacity(blocks.len());
         let mut tables = Vec::with_capacity(blocks.len());
+        let mut holder_rows = Vec::new();
         for (number, block) in (0u64..).zip(blocks) {
-            let folder = out.join(block.party.as_str());
-            std::fs::create_dir_all(&folder)
-                .with_context(|| format!("cannot create {}", folder.display()))?;
+            let party = DemoParty::new(block.party.clone(), out);
+            std::fs::create_dir_all(&party.folder)
+                .with_context(|| format!("cannot create {}", party.folder.display()))?;
             let mut rng =
                 ChaCha20Rng::seed_from_u64(seed.wrapping_mul(1 << 16).wrapping_add(number));
             let rows = own_rows(table.rows(), &mut rng);
-            let share = PartyFile { name: block.party.clone(), folder, rows };
             let mut columns = Vec::with_capacity(block.columns.len() + 1);
             for column in &block.columns {
                 columns.push(table.position(&column.name)?);
@@ -260,46 +232,46 @@ impl PartyFiles {
             if number == 0 {
                 columns.push(target);
             }
-            let path = share.data();
-            let mut writer = csv::Writer::from_path(&path)
+            let write_csv = |hidden: &BTreeSet<usize>| -> anyhow::Result<Vec<u8>> {
+                let mut writer = csv::Writer::from_writer(Vec::new());
+                let names = columns.iter().filter_map(|column| table.header().get(*column));
+                writer.write_record([IDENTIFIER].into_iter().chain(names.map(String::as_str)))?;
+                for row in &rows {
+                    // Every other party writes identifiers in its own way.
+                    let id = match number % 2 {
+                        0 => table.text(*row, key).to_owned(),
+                        _ => format!(" {} ", table.text(*row, key).to_uppercase()),
+                    };
+                    let text = |column: &usize| {
+                        let shown = *column != target || !hidden.contains(row);
+                        if shown { table.plain(*row, *column) } else { String::new() }
+                    };
+                    writer.write_record([id].into_iter().chain(columns.iter().map(text)))?;
+                }
+                Ok(writer.into_inner()?)
+            };
+            let path = party.data();
+            std::fs::write(&path, write_csv(&hidden)?)
                 .with_context(|| format!("cannot write {}", path.display()))?;
-            let names = columns.iter().filter_map(|column| table.header().get(*column));
-            writer.write_record([IDENTIFIER].into_iter().chain(names.map(String::as_str)))?;
-            for row in &share.rows {
-                // Every other party writes identifiers in its own way.
-                let id = match number % 2 {
-                    0 => table.text(*row, key).to_owned(),
-                    _ => format!(" {} ", table.text(*row, key).to_uppercase()),
-                };
-                let text = |column: &usize| {
-                    let shown = *column != target || !hidden.contains(row);
-                    if shown { table.plain(*row, *column) } else { String::new() }
-                };
-                writer.write_record([id].into_iter().chain(columns.iter().map(text)))?;
+            tables.push(Table::parse(&write_csv(&BTreeSet::new())?)?);
+            parties.push(party);
+            if number == 0 {
+                holder_rows = rows;
             }
-            writer.flush()?;
-            tables.push(Table::read(&path)?);
-            parties.push(share);
         }
         // What a plain join of the files gives; the services have to find the same.
         let rule = IdentifierRule::of_columns(&[IDENTIFIER.to_owned()]);
         let joined = join(&rule, &tables.iter().collect::<Vec<_>>())?;
-        let first = parties.first().map(|share| &share.rows);
-        let common: BTreeSet<usize> = joined
-            .first()
-            .into_iter()
-            .flatten()
-            .filter_map(|row| first.and_then(|rows| rows.get(*row)).copied())
-            .collect();
-        let kept = |rows: Vec<usize>| -> Vec<usize> {
-            rows.into_iter().filter(|row| common.contains(row)).collect()
-        };
-        let (train, test) = (kept(train), kept(test));
+        let common = joined.into_iter().next().unwrap_or_default();
+        let (unlabelled, seen): (Vec<usize>, Vec<usize>) =
+            common.into_iter().partition(|row| hidden.contains(&holder_rows[*row]));
+        let mut train = Vec::from_iter(seen.iter().map(|row| holder_rows[*row]));
+        train.sort_unstable();
         ensure!(
-            !train.is_empty() && !test.is_empty(),
+            !train.is_empty() && !unlabelled.is_empty(),
             "no rows are common to all parties: the values of column {IDENTIFIER:?} must be unique"
         );
-        Ok(Self { parties, train, test })
+        Ok(Self { parties, known: KnownColumns { tables, seen, hidden: unlabelled }, train })
     }
 }
 
@@ -394,25 +366,31 @@ mod tests {
         let blocks = Cut::Known.blocks(&source, 2).unwrap();
         let shares = PartyFiles::write(&source, &blocks, 1, 5, folder.path()).unwrap();
         let rows = source.table().rows();
-        assert!(shares.train.len() + shares.test.len() < rows);
-        assert!(shares.train.len() + shares.test.len() > rows * 9 / 10);
+        let KnownColumns { tables, seen, hidden } = &shares.known;
+        assert!((rows * 9 / 10 + 1..rows).contains(&(seen.len() + hidden.len())));
         let folds = source.table().folds().unwrap();
-        assert!(shares.test.iter().all(|row| folds[*row] == 1));
         let good = source.table().position("good").unwrap();
+        let find_row = |id: &str| {
+            (0..rows).find(|row| source.table().text(*row, 0).eq_ignore_ascii_case(id)).unwrap()
+        };
+        assert!(hidden.iter().all(|at| folds[find_row(tables[0].text(*at, 0))] == 1));
+        assert!(seen.iter().all(|at| folds[find_row(tables[0].text(*at, 0))] != 1));
         for (number, (share, block)) in shares.parties.iter().zip(&blocks).enumerate() {
             let own = Table::read(&share.data()).unwrap();
             let mut header: Vec<&str> = vec![IDENTIFIER];
             header.extend(block.columns.iter().map(|column| column.name.as_str()));
             header.extend((number == 0).then_some("good"));
             assert_eq!(own.header(), header);
-            assert_eq!(own.rows(), share.rows.len());
-            for (at, row) in share.rows.iter().enumerate() {
-                let id = own.text(at, 0);
-                assert_eq!(id.to_lowercase(), source.table().text(*row, 0).to_lowercase());
+            assert_eq!(own.rows(), tables[number].rows());
+            for at in 0..own.rows() {
+                let row = find_row(own.text(at, 0));
                 if number == 0 {
-                    let label = own.text(at, own.header().len() - 1);
-                    let hidden = folds[*row] == 1;
-                    assert_eq!(label, if hidden { "" } else { source.table().text(*row, good) });
+                    let label = source.table().text(row, good);
+                    assert_eq!(
+                        own.text(at, header.len() - 1),
+                        if folds[row] == 1 { "" } else { label }
+                    );
+                    assert_eq!(tables[0].text(at, header.len() - 1), label);
                 }
             }
         }

@@ -1,36 +1,26 @@
 //! `quorate demo --vertical`: parties that hold different columns of the same rows train one model
 //! through real services, under faults, and the model is compared with training in the clear.
 
-mod course;
 mod cut;
-mod figures;
-mod outcome;
-mod trees;
 
 pub use cut::Cut;
 
-use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use course::VerticalProgress;
 use cut::{IDENTIFIER, PartyFiles};
-use figures::{Truth, VerticalFigures};
-use outcome::VerticalDemoOutcome;
 use quorate_client::api::JobSpec;
-use quorate_client::table::ReadOptions;
-use quorate_launcher::fleet::{Fleet, K_MIN};
-use quorate_launcher::supervisor::until_stopped;
+use quorate_client::learn::sweep::spread;
+use quorate_client::table::{ReadOptions, Table};
+use quorate_launcher::faults::FaultSchedule;
+use quorate_launcher::fleet::K_MIN;
 use quorate_protocols::workload::{
     BATCH_PER_FEATURE, Block, LabelPrivacy, TargetKind, VerticalModel, VerticalSpec, Workload,
 };
 
 use crate::data::{CREDIT, FEW_ROWS, InputTable, LearningSource};
-use crate::faults::FaultSchedule;
-use crate::harness::{DemoHarness, start_parties};
-use crate::report::SchemeComparison;
-use crate::watch::follow;
+use crate::harness::DemoHarness;
+use crate::staged::{DemoParty, DemoTruth, StagedDemo};
 
 /// Colluders among the passive parties of the demo's job: with three parties there are two of these,
 /// and a score over two shows neither's part to the other roles.
@@ -47,12 +37,6 @@ const FEW_CLASSES: usize = 10;
 
 /// Largest batch that the demo chooses by itself.
 const LARGE_BATCH: u64 = 1024;
-
-/// After this long without any progress the demo gives up: rows are aligned at one go.
-const STALL: Duration = Duration::from_secs(240);
-
-/// How long parties may take to end after their job.
-const LEAVE: Duration = Duration::from_secs(60);
 
 /// What the demo does.
 #[derive(Clone, Debug)]
@@ -75,18 +59,12 @@ pub struct VerticalOptions {
     pub epsilon: Option<f64>,
     /// Whether features are sent once for all batches.
     pub static_features: bool,
-    /// Seeds of the noise behind every mean.
-    pub seeds: u64,
     /// Seed of the parties' files, which rows they miss and their order, and of generated data.
     pub seed: u64,
     /// Fold whose rows have no label.
     pub fold: u32,
     /// Whether processes are killed on the way.
     pub faults: bool,
-    /// Whether the cost of label noise is shown for several epsilons.
-    pub sweep: bool,
-    /// Measurements of other schemes to show beside.
-    pub compare: Option<PathBuf>,
     /// Where to copy `demo.json`.
     pub json: Option<PathBuf>,
     /// Output folder.
@@ -95,68 +73,47 @@ pub struct VerticalOptions {
     pub keep: bool,
 }
 
-/// Runs the demo.
-///
-/// # Errors
-/// When anything that the demo promises did not hold, with what to do next.
-pub async fn run(options: &VerticalOptions) -> anyhow::Result<()> {
-    until_stopped(run_to_the_end(options)).await
-}
-
-async fn run_to_the_end(options: &VerticalOptions) -> anyhow::Result<()> {
-    ensure!(options.seeds > 0, "--seeds must be at least 1");
-    let comparison = options.compare.as_deref().map(SchemeComparison::read).transpose()?;
-    let mut source = read(options)?;
+/// Writes the parties' files, and plans the job.
+pub(crate) fn stage(options: VerticalOptions) -> anyhow::Result<StagedDemo> {
+    let mut source = read(&options)?;
     let blocks = options.cut.blocks(&source, (K_MIN + COLLUDERS) as usize)?;
     let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
-    let out = harness.out.clone();
-    source.settle(&out)?;
-    let shares = PartyFiles::write(&source, &blocks, options.fold, options.seed, &out)?;
-    let spec = spec(options, &source, &blocks, &shares)?;
-    if spec.trees().is_some() {
-        return trees::run(options, harness, (&source, &blocks, &shares), &spec).await;
-    }
-    let (targets, truth) = Truth::of(&source, &shares, &spec)?;
-    let settings = (options.seeds, options.sweep);
-    let figures = VerticalFigures::of(&source, &shares, &spec, (targets, truth.clone()), settings)?;
+    source.settle(&harness.out)?;
+    let files = PartyFiles::write(&source, &blocks, options.fold, options.seed, &harness.out)?;
+    let spec = spec(&options, &source, &blocks, &files)?;
+    let PartyFiles { mut parties, known, .. } = files;
     println!(
-        "{}: predict {:?} from {} columns at {} parties, {} has the labels; {} rows to train on, {} \
-         without a label",
+        "{}: predict {:?} from {} columns at {} parties, {} has the labels; {} rows to train on, {} without a label",
         source.input,
         source.target,
         blocks.iter().map(|block| block.columns.len()).sum::<usize>(),
         blocks.len(),
         spec.holder,
-        shares.train.len(),
-        shares.test.len()
+        known.seen.len(),
+        known.hidden.len()
     );
-
     let job = job_spec(&source, &spec)?;
     harness.write_job_file(&job)?;
-    let (mut fleet, followed) = harness.create_job(&out, &job).await?;
-    add_parties(&mut fleet, &shares, followed.id())?;
-
-    let per_epoch = u32::try_from(shares.train.len())?.checked_div(spec.batch).unwrap_or(0);
-    let scoring = u32::try_from(shares.test.len())?.div_ceil(spec.batch);
-    let mut faults = FaultSchedule::default();
-    if options.faults {
-        faults = FaultSchedule::vertical(blocks.len() - 1, 0, per_epoch * spec.epochs);
-    }
-    start_parties(&mut fleet, &faults, &followed).await?;
-    let mut course = VerticalProgress::new(followed, per_epoch, spec.epochs, scoring);
-    follow(&mut fleet, &mut faults, &mut course, STALL).await?;
-    fleet.end(LEAVE).await?;
-    let states = fleet.states();
-    drop(fleet);
-
-    let figures = figures.await.context("the simulation was interrupted")??;
-    let mut outcome =
-        VerticalDemoOutcome::new(options, &source, &spec, &shares, course, figures, truth)?;
-    outcome.comparison = comparison;
-    outcome.name_model(&states)?;
-    outcome.repeat_in_the_clear(&harness.program, &out).await?;
-    outcome.write(&out, harness.elapsed())?;
-    harness.finish(|out| outcome.judge(out))
+    parties[0].ask_for_scores();
+    let batches = match spec.trees() {
+        Some(trees) => trees.trees,
+        None => {
+            parties.iter_mut().for_each(DemoParty::ask_for_replay);
+            u32::try_from(known.seen.len())? / spec.batch * spec.epochs
+        }
+    };
+    let faults = match options.faults {
+        true => FaultSchedule::vertical(parties.len() - 1, 0, batches),
+        false => FaultSchedule::default(),
+    };
+    Ok(StagedDemo {
+        harness,
+        job,
+        parties,
+        faults,
+        truth: DemoTruth::Columns(known),
+        json: options.json,
+    })
 }
 
 /// The table with its target: classes, or for a linear model a number that has more than a few values.
@@ -209,13 +166,13 @@ fn spec(
     let mut blocks = blocks.to_vec();
     let holder = blocks.first().context("no block")?.party.clone();
     blocks.sort_by(|a, b| a.party.cmp(&b.party));
-    let largest = shares.parties.iter().map(|share| share.rows.len()).max().unwrap_or(1);
+    let largest = shares.known.tables.iter().map(Table::rows).max().unwrap_or(1);
     let spec = VerticalSpec {
         blocks,
         holder,
         target: source.target.clone(),
         target_kind: match classes.is_empty() {
-            true => figures::scaling(source, shares)?,
+            true => scaling(source, shares)?,
             false => TargetKind::Classes(classes),
         },
         identifiers: vec![IDENTIFIER.to_owned()],
@@ -259,18 +216,16 @@ fn job_spec(source: &LearningSource, spec: &VerticalSpec) -> anyhow::Result<JobS
     })
 }
 
-/// Adds every party with its own file.
-fn add_parties(
-    fleet: &mut Fleet,
-    shares: &PartyFiles,
-    job: quorate_client::api::Hex32,
-) -> anyhow::Result<()> {
-    for (number, share) in shares.parties.iter().enumerate() {
-        let mut extra = vec![OsString::from("--insecure-replay"), share.replay().into()];
-        if number == 0 {
-            extra.extend(["--scores".into(), share.scores().into()]);
-        }
-        fleet.add_bank(share.name.as_str(), &share.data(), job, &extra)?;
-    }
-    Ok(())
+/// The public scale of a target that is a number: mean and standard deviation to two digits, as somebody
+/// who knows the subject would state them.
+fn scaling(source: &LearningSource, shares: &PartyFiles) -> anyhow::Result<TargetKind> {
+    let table = source.table();
+    let position = table.position(&source.target)?;
+    let numbers = table.numbers(position)?;
+    let value = |row: &usize| numbers.must(*row).unwrap_or(f64::NAN);
+    let known: Vec<f64> = shares.train.iter().map(value).collect();
+    let (mean, deviation) = spread(&known);
+    let two_digits = |x: f64| format!("{x:.1e}").parse::<f64>();
+    let scale = if deviation > 0.0 { deviation } else { 1.0 };
+    Ok(TargetKind::Real { offset: two_digits(mean)?, scale: two_digits(scale)? })
 }

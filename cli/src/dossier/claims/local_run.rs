@@ -34,6 +34,24 @@ pub(in crate::dossier) struct PageOpening {
 }
 
 impl Dossier {
+    /// Returns the page of a demo with its `faults`. `hashes` are those of its result, and of the same in the clear.
+    pub(crate) fn of_demo(title: &str, hashes: Option<[&str; 2]>, faults: &[String]) -> Self {
+        let mut part = ClaimSection::new("Faults and checks");
+        for fault in faults {
+            part.stated("Fault", fault, ITSELF);
+        }
+        if let Some([encrypted, plain]) = hashes {
+            part.stated("Model", encrypted, "the parties");
+            let verdict = if encrypted == plain { "equal, bit for bit" } else { "DIFFERENT" };
+            part.proved(
+                "The same in plaintext",
+                format!("{verdict}: {plain}"),
+                "a separate process",
+            );
+        }
+        Self { title: title.to_owned(), parts: vec![part], plots: None, opening: None }
+    }
+
     pub(crate) fn add_local_run(&mut self, run: LocalRun<'_>) {
         let LocalRun { caveat, protection, warnings, advice, mut gains, validation, contributions } =
             run;
@@ -70,8 +88,8 @@ impl Dossier {
                 "this training has not measured it".clone_into(&mut claim.by);
             }
         }
-        self.parts.retain(|part| !part.claims.is_empty() || !part.tables.is_empty());
         self.parts.insert(0, part);
         self.parts.push(hashes);
+        self.parts.retain(|part| !part.claims.is_empty() || !part.tables.is_empty());
     }
 }

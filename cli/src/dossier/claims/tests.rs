@@ -2,18 +2,19 @@ use std::sync::Arc;
 
 use quorate_client::api::{Hex32, JobSpec, JobStatus};
 use quorate_client::learn::audit::{self, wanted};
-use quorate_client::learn::data::{Dataset, Hints, Table, infer_schema};
-use quorate_client::learn::evaluate::Assessment;
-use quorate_client::learn::evaluate::{self, wanted::GroupingRule};
+use quorate_client::learn::evaluate::wanted::GroupingRule;
+use quorate_client::learn::evaluate::{self, Assessment};
 use quorate_client::learn::model_file::{ModelFile, OpenedRound};
 use quorate_client::learn::plaintext_reference::alone;
+use quorate_client::rows::data::Dataset;
+use quorate_client::schema_file::infer::{Hints, infer_schema};
+use quorate_client::table::Table;
 use quorate_crypto::keys::{ExchangeKey, VerifyKey};
 use quorate_protocols::job::{AuthorityKey, Manifest};
 use quorate_protocols::model::ModelState;
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{BoostSpec, DEFAULT_CODE, Workload};
 
-use super::super::page::html;
 use super::*;
 
 fn manifest(workload: Workload) -> Manifest {
@@ -65,11 +66,11 @@ const QUESTIONS: [(&str, &str); 31] = [
     ("Whose keys and software?", "signature key"),
 ];
 
-#[test]
-fn a_reader_with_nothing_else_finds_the_answers() {
-    let mut text = "amount,region,late\n".to_owned();
+/// Returns a training with two evaluations by the column `group`, which has these `levels`, and an audit.
+fn make_sources(group: &str, levels: [&str; 2]) -> Sources {
+    let mut text = format!("amount,{group},late\n");
     for row in 0..900u32 {
-        let (amount, region) = (row * 7919 % 1000, ["north", "south"][row as usize % 2]);
+        let (amount, region) = (row * 7919 % 1000, levels[row as usize % 2]);
         text += &format!("{amount},{region},{}\n", u8::from(amount + row % 300 > 800));
     }
     let table = Table::parse(text.as_bytes()).unwrap();
@@ -89,7 +90,7 @@ fn a_reader_with_nothing_else_finds_the_answers() {
             ModelState { params, ..ModelState::default() },
         )
     };
-    let apart = GroupingRule { by: vec!["region".into()], groups: vec!["region".into()] };
+    let apart = GroupingRule { by: vec![group.into()], groups: vec![group.into()] };
     let asked = apart.of_model(&model).unwrap();
     assert!(asked.looks_at(workload, &model.state));
     let Workload::Evaluate(spec) = asked.clone() else { panic!() };
@@ -107,11 +108,6 @@ fn a_reader_with_nothing_else_finds_the_answers() {
         "submitted": [], "outcome": null, "created_ms": 1_790_000_000_000u64, "ended_ms": 1_790_000_100_000u64,
     });
     let status: JobStatus = serde_json::from_value(status).unwrap();
-    let said = StatedClaims {
-        purpose: Some("refunds & claims".into()),
-        owner: Some("the model office".into()),
-        data: None,
-    };
     let job = |model: ModelFile, held_out| CheckedJob {
         status: status.clone(),
         manifest: Arc::new(training.clone()),
@@ -120,22 +116,49 @@ fn a_reader_with_nothing_else_finds_the_answers() {
         rows: Some(900),
         is_erased: false,
     };
-    let mut from = Sources {
+    Sources {
         training: job(model, Some((held_out, true))),
         earlier: Vec::new(),
         earlier_checks: Vec::new(),
         lost: None,
         checks: vec![job(evaluation.clone(), None), job(audit, None), job(evaluation, None)],
+    }
+}
+
+#[test]
+fn hostile_text_in_a_title_a_name_or_a_level_stays_text() {
+    let mut from = make_sources("<i>group", ["<b>north", "</td>&south"]);
+    from.training.model.file.title = "</title><script>\u{202e}".to_owned();
+    let said = StatedClaims { owner: Some("\"><u>".into()), ..StatedClaims::default() };
+    let page = Dossier::new(&from, &said).unwrap().to_html();
+    let title = "<h1>&lt;/title&gt;&lt;script&gt;\u{fffd}</h1>";
+    for shown in
+        [title, "&lt;i&gt;group &lt;b&gt;north", "&lt;/td&gt;&amp;south", "&quot;&gt;&lt;u&gt;"]
+    {
+        assert!(page.contains(shown), "{shown}: {page}");
+    }
+    for raw in ["<script>", "<i>", "<b>", "<u>", "&south", "\u{202e}"] {
+        assert!(!page.contains(raw), "{raw}: {page}");
+    }
+}
+
+#[test]
+fn a_reader_with_nothing_else_finds_the_answers() {
+    let mut from = make_sources("region", ["north", "south"]);
+    let said = StatedClaims {
+        purpose: Some("refunds & claims".into()),
+        owner: Some("the model office".into()),
+        data: None,
     };
-    let page = html(&Dossier::new(&from, &said).unwrap());
+    let page = Dossier::new(&from, &said).unwrap().to_html();
     for (question, answer) in QUESTIONS {
         assert!(page.contains(answer), "{question} {answer:?}\n{page}");
     }
     assert!(page.contains("card &lt;fraud&gt;") && !page.contains("<fraud>"));
     // What nobody looked at is not known, and says how to. Figures of an earlier model are no figures of this one.
-    from.earlier_checks.push((status.job, from.checks.swap_remove(0)));
+    from.earlier_checks.push((from.training.status.job, from.checks.swap_remove(0)));
     from.checks.clear();
-    let page = html(&Dossier::new(&from, &StatedClaims::default()).unwrap());
+    let page = Dossier::new(&from, &StatedClaims::default()).unwrap().to_html();
     assert!(page.contains("The earlier model of job"));
     // The earlier model's fairness figures are shown, but never as those of this model.
     let title = "Decisions by group, compared with the largest group";

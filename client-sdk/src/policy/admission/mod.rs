@@ -201,6 +201,6 @@ pub(crate) async fn check_trainer(policy: &Policy, machine: &PartyJob) -> Result
         return Ok(());
     }
     let why = "this party limits the use of its rows, but nothing has counted this job; use a \
-               CsvTrainer, or pass `remember` on to one";
+               TableTrainer, or pass `remember` on to one";
     Err(Rejection::new(Code::BelowMinima, why).into())
 }

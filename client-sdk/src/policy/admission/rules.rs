@@ -19,8 +19,8 @@ use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{MAX_QUERIED, Schema, Workload};
 
 use crate::error::PartyError;
-use crate::learn::identifiers::refuse_identifiers;
 use crate::policy::owner_rules::OwnerRules;
+use crate::schema_file::identifiers::refuse_identifiers;
 
 /// The owner's word on one job.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -33,7 +33,7 @@ use crate::machine::log_line;
 use crate::records::{DATED_ANEW, list_job_ids};
 use crate::schema_file::SchemaDocument;
 use crate::store::{Batch, Store, StoreError, folder};
-use crate::table::{DateOrder, OwnColumns, ReadOptions};
+use crate::table::DateOrder;
 
 /// The account of a party that keeps one for all its data.
 pub const DEFAULT_DATA_SET: &str = "default";
@@ -354,17 +354,6 @@ pub(crate) struct OwnReading {
     /// Whether the schema also renames and converts the columns, because it is the decided one.
     pub(crate) is_decided: bool,
     pub(crate) months: Option<MonthFilter>,
-}
-
-impl OwnReading {
-    pub(crate) fn apply(&self, options: &mut ReadOptions, own: &mut OwnColumns) {
-        *options = options.clone().keeping_months(self.months.clone());
-        let Some(schema) = &self.schema else { return };
-        *options = schema.declare_columns(options.clone());
-        if self.is_decided {
-            (*options, *own) = (schema.declare_formats(options.clone()), schema.file.own());
-        }
-    }
 }
 
 #[cfg(test)]

@@ -14,7 +14,6 @@ use crate::learn::boost::list_held_out;
 use crate::learn::learner::HeldOutParts;
 use crate::learn::local_trees::make_own_training;
 use crate::learn::model_document::ModelDocument;
-use crate::learn::model_file::ModelFile;
 use crate::table::Table;
 
 /// The values of a table that a party reads at once, at eight bytes each. It samples a larger one evenly.
@@ -30,10 +29,10 @@ pub struct BankModel {
 }
 
 impl BankModel {
-    /// Returns whether a last step follows this joint model: whether it has trees for two classes.
+    /// Returns whether a last step follows a job: whether it trains trees for two classes.
     #[must_use]
-    pub fn follows(joint: &ModelFile) -> bool {
-        matches!(&joint.workload, Workload::Boost(spec) if spec.schema.classes.len() == 2)
+    pub fn follows(workload: &Workload) -> bool {
+        matches!(workload, Workload::Boost(spec) if spec.schema.classes.len() == 2)
     }
 
     /// Returns the file of the adapted model beside that of the joint one.
@@ -54,6 +53,7 @@ impl BankModel {
         let keys = RowKeys::read(&table, None);
         // The party has already reported what the table loses.
         let adapter = Adapter::new(joint, &table, &keys, Vec::new(), &mut drop)?;
+        table.check_decoding()?;
         drop(table);
         let Adapter { all, shared, .. } = &adapter;
         let rows = adapter.bank_rows.as_ref().ok_or(LearnError::State)?;

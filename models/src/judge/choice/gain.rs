@@ -132,7 +132,7 @@ impl PairedScores {
     }
 
     /// Takes each row's label, and its own and joint probability.
-    pub(crate) fn of_two_classes(rows: impl Iterator<Item = (bool, [f64; 2])>) -> Self {
+    pub fn of_two_classes(rows: impl Iterator<Item = (bool, [f64; 2])>) -> Self {
         let pair = |(label, scores): (bool, [f64; 2])| PairedRow {
             truth: label.into(),
             weight: 1.0,

@@ -3,8 +3,8 @@
 use quorate_protocols::workload::{Column, ColumnKind, Quantity};
 use serde::{Deserialize, Serialize};
 
-use super::{MonthFinding, Severity};
 use crate::error::LearnError;
+use crate::remark::{Remark, RemarkKind, RemarkLevel};
 use crate::schema_file::describe::{LEAST_VALUES, bound_median};
 use crate::table::{CellValue, LevelIndex, Table};
 use crate::words::figure;
@@ -94,34 +94,30 @@ impl ColumnProfile {
     }
 
     /// Applies the owner's own limit, as `quorate model evaluate` does.
-    pub(super) fn apply_limit(&self, column: &Column, most: f64) -> Option<MonthFinding> {
+    pub(super) fn apply_limit(&self, column: &Column, most: f64) -> Option<Remark> {
         let counts_gaps = self.missing >= 1.0 || matches!(column.kind, ColumnKind::Numeric { .. });
         let share = self.unusable + if counts_gaps { self.missing } else { 0.0 };
         let what = format!(
             "{} of the values are missing or unusable, but --max-unusable-share allows {most}",
             show_share(share)
         );
-        (share > most).then(|| MonthFinding::new(Severity::Wrong, "unusable-values", what))
+        (share > most).then(|| Remark::new(RemarkLevel::Fault, RemarkKind::UnusableValues, what))
     }
 
     /// Judges a column that no accepted month has.
-    pub(super) fn judge_alone(&self, column: &Column) -> Option<MonthFinding> {
+    pub(super) fn judge_alone(&self, column: &Column) -> Option<Remark> {
         if self.missing >= 1.0 {
-            return Some(MonthFinding::new(
-                Severity::Doubtful,
-                "missing-values",
-                "it is empty".into(),
-            ));
+            return Some(Remark::new(RemarkLevel::Doubt, RemarkKind::MissingValues, "it is empty"));
         }
         // A category such as merchants may have most of its rows in rare levels.
         let most = if column.kind.levels().is_empty() { 0.5 } else { 0.95 };
         let what = format!("{} of the values are outside the schema", show_share(self.unusable));
         (self.unusable > most)
-            .then(|| MonthFinding::new(Severity::Doubtful, "unusable-values", what))
+            .then(|| Remark::new(RemarkLevel::Doubt, RemarkKind::UnusableValues, what))
     }
 
     /// Finds more missing or unusable values among so many `rows` than any of the `others` has.
-    pub(super) fn compare_losses(&self, rows: usize, others: &[Self]) -> Option<MonthFinding> {
+    pub(super) fn compare_losses(&self, rows: usize, others: &[Self]) -> Option<Remark> {
         let most = |share: fn(&Self) -> f64| others.iter().map(share).reduce(f64::max);
         let (missing, unusable) = (most(|own| own.missing)?, most(|own| own.unusable)?);
         let has_emptied = self.missing >= 1.0 && (1.0 - missing) * rows as f64 >= 20.0;
@@ -139,27 +135,33 @@ impl ColumnProfile {
         };
         let gaps = || describe(self.missing, "missing", missing);
         let strays = || describe(self.unusable, "outside the schema", unusable);
-        let (severity, cause, what) = match [self.missing - missing, self.unusable - unusable] {
+        let (level, kind, what) = match [self.missing - missing, self.unusable - unusable] {
             _ if rows < LEAST_VALUES => return None,
             [rise, _] if rise > RISES[1] || has_emptied => {
-                (Severity::Wrong, "missing-values", gaps())
+                (RemarkLevel::Fault, RemarkKind::MissingValues, gaps())
             }
             _ if has_zeroed => {
-                (Severity::Doubtful, "missing-values", "all its values are 0".into())
+                (RemarkLevel::Doubt, RemarkKind::MissingValues, "all its values are 0".into())
             }
             _ if is_stuck => {
-                (Severity::Doubtful, "missing-values", "all its numbers are equal".into())
+                (RemarkLevel::Doubt, RemarkKind::MissingValues, "all its numbers are equal".into())
             }
-            [_, rise] if rise > RISES[1] => (Severity::Doubtful, "unusable-values", strays()),
-            [rise, _] if rise > RISES[0] => (Severity::Unusual, "missing-values", gaps()),
-            [_, rise] if rise > RISES[0] => (Severity::Unusual, "unusable-values", strays()),
+            [_, rise] if rise > RISES[1] => {
+                (RemarkLevel::Doubt, RemarkKind::UnusableValues, strays())
+            }
+            [rise, _] if rise > RISES[0] => {
+                (RemarkLevel::Warning, RemarkKind::MissingValues, gaps())
+            }
+            [_, rise] if rise > RISES[0] => {
+                (RemarkLevel::Warning, RemarkKind::UnusableValues, strays())
+            }
             _ => return None,
         };
-        Some(MonthFinding::new(severity, cause, what))
+        Some(Remark::new(level, kind, what))
     }
 
     /// Finds a share of negative numbers that is far from those of all `others`, or else from a range that begins at 0.
-    pub(super) fn compare_signs(&self, others: &[Self], is_unsigned: bool) -> Option<MonthFinding> {
+    pub(super) fn compare_signs(&self, others: &[Self], is_unsigned: bool) -> Option<Remark> {
         let own = self.negative?;
         let shares = others.iter().filter_map(|other| other.negative);
         let (usual, source) =
@@ -168,17 +170,17 @@ impl ColumnProfile {
                 None if is_unsigned => (0.0, "the schema file says min = 0".to_owned()),
                 None => return None,
             };
-        let severities = [Severity::Unusual, Severity::Doubtful].into_iter().zip(RISES);
-        let (severity, _) = severities.rev().find(|(_, least)| (own - usual).abs() > *least)?;
+        let levels = [RemarkLevel::Warning, RemarkLevel::Doubt].into_iter().zip(RISES);
+        let (level, _) = levels.rev().find(|(_, least)| (own - usual).abs() > *least)?;
         let what = format!(
             "{} of its numbers are negative, but {source}, so its sign may have changed",
             show_share(own)
         );
-        Some(MonthFinding::new(severity, "other-sign", what))
+        Some(Remark::new(level, RemarkKind::OtherSign, what))
     }
 
     /// Finds a median that is far from those of all `others`, which come from `source`.
-    pub(super) fn compare_sizes(&self, others: &[Self], source: &str) -> Option<MonthFinding> {
+    pub(super) fn compare_sizes(&self, others: &[Self], source: &str) -> Option<Remark> {
         let own = self.median?;
         let gap = |other: &[f64; 2]| (own[0] / other[1]).max(other[0] / own[1]);
         let medians = others.iter().filter_map(|other| other.median);
@@ -190,11 +192,10 @@ impl ColumnProfile {
         match gap(&nearest) {
             gap if gap >= RATIOS[1] => {
                 let what = format!("{what}, so its unit may have changed");
-                Some(MonthFinding::new(Severity::Doubtful, "other-unit", what))
+                Some(Remark::new(RemarkLevel::Doubt, RemarkKind::OtherUnit, what))
             }
-            gap => {
-                (gap >= RATIOS[0]).then(|| MonthFinding::new(Severity::Unusual, "other-unit", what))
-            }
+            gap => (gap >= RATIOS[0])
+                .then(|| Remark::new(RemarkLevel::Warning, RemarkKind::OtherUnit, what)),
         }
     }
 }

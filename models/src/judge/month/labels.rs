@@ -2,7 +2,8 @@
 
 use quorate_protocols::workload::Schema;
 
-use super::{MonthFinding, MonthProfile, Severity};
+use super::MonthProfile;
+use crate::remark::{Remark, RemarkKind, RemarkLevel};
 use crate::schema_file::keys::LabelCheck;
 use crate::table::Table;
 
@@ -51,21 +52,17 @@ impl MonthProfile {
     }
 
     /// Finds more empty labels than the owner's `limit` allows, or else than the `others` have.
-    pub(super) fn judge_unlabelled(
-        &self,
-        others: &[&Self],
-        limit: Option<f64>,
-    ) -> Option<MonthFinding> {
+    pub(super) fn judge_unlabelled(&self, others: &[&Self], limit: Option<f64>) -> Option<Remark> {
         let usual = others.iter().map(|own| own.share_unlabelled()).fold(0.0, f64::max);
         let is_wrong = limit.is_some() || self.labelled == 0;
-        let severity = if is_wrong { Severity::Wrong } else { Severity::Doubtful };
+        let level = if is_wrong { RemarkLevel::Fault } else { RemarkLevel::Doubt };
         let text = format!("{} of {} rows have no label", self.rows - self.labelled, self.rows);
         (self.labelled == 0 || self.share_unlabelled() > limit.unwrap_or(usual + MOST_UNLABELLED))
-            .then(|| MonthFinding::new(severity, "empty-labels", text))
+            .then(|| Remark::new(level, RemarkKind::EmptyLabels, text))
     }
 
     /// Finds a share of cases that is far from those of all `others`.
-    pub(super) fn judge_cases(&self, others: &[&Self], classes: &[String]) -> Option<MonthFinding> {
+    pub(super) fn judge_cases(&self, others: &[&Self], classes: &[String]) -> Option<Remark> {
         let [other, class] = classes else { return None };
         let shares = || others.iter().filter(|own| own.labelled > 0).map(|own| own.share_cases());
         let (least, most) = (shares().reduce(f64::min), shares().reduce(f64::max));
@@ -76,23 +73,23 @@ impl MonthProfile {
             // A small bank can have a month without any stolen card.
             let is_chance =
                 self.cases == 0 && least.is_some_and(|least| least * rows < 5.0 * BURST);
-            let severity = if is_chance { Severity::Unusual } else { Severity::Wrong };
+            let level = if is_chance { RemarkLevel::Warning } else { RemarkLevel::Fault };
             let absent = if self.cases == 0 { class } else { other };
             let text = format!("there is no row of the class {absent:?}");
-            return Some(MonthFinding::new(severity, "absent-class", text));
+            return Some(Remark::new(level, RemarkKind::AbsentClass, text));
         }
         let (least, most, odds) = (least?, most?, |share: f64| share / (1.0 - share));
         let has_flipped = share > 0.5f64.max(most + 0.25) && 1.0 - share < 1.25 * most;
         let has_jumped = has_flipped || share > most + 0.1 && odds(share) > 9.0 * odds(most);
         let expected = least * rows;
         let surprise = (expected - cases - cases * libm::log(expected / cases)) / BURST;
-        let (severity, cause, hint) = if has_jumped {
-            (Severity::Doubtful, "reversed-labels", ", so labels may be reversed")
+        let (level, kind, hint) = if has_jumped {
+            (RemarkLevel::Doubt, RemarkKind::ReversedLabels, ", so labels may be reversed")
         } else if self.days.is_empty() && 4.0 * share < least && surprise > 5.0 {
             // With dates, the daily counts give a better test.
-            (Severity::Doubtful, "late-labels", ", so labels may be late")
+            (RemarkLevel::Doubt, RemarkKind::LateLabels, ", so labels may be late")
         } else if share > 3.0 * most || 3.0 * share < least {
-            (Severity::Unusual, "other-share", "")
+            (RemarkLevel::Warning, RemarkKind::OtherShare, "")
         } else {
             return None;
         };
@@ -100,6 +97,6 @@ impl MonthProfile {
         let text = format!(
             "{share:.2} % of the labels are {class:?}, but {least:.2} to {most:.2} % in other months{hint}"
         );
-        Some(MonthFinding::new(severity, cause, text))
+        Some(Remark::new(level, kind, text))
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use chrono::{Datelike as _, NaiveDate};
 
-use super::{MonthFinding, Severity};
+use crate::remark::{Remark, RemarkKind, RemarkLevel};
 
 /// The labelled rows and the cases of each day, by its number in the common era.
 pub(super) type DailyCounts = BTreeMap<i32, [u32; 2]>;
@@ -44,7 +44,7 @@ pub(super) fn find_late_labels(
     counts: &DailyCounts,
     first: i32,
     [class, column]: [&str; 2],
-) -> Option<MonthFinding> {
+) -> Option<Remark> {
     let labelled = counts.iter().filter(|(_, [rows, _])| *rows > 0);
     let (days, counts): (Vec<i32>, Vec<[f64; 2]>) =
         labelled.map(|(day, counts)| (day, counts.map(f64::from))).unzip();
@@ -54,21 +54,21 @@ pub(super) fn find_late_labels(
         let (earlier, newest) = counts.split_at(cut);
         let (surprise, expected) = compare(&earlier[cut.saturating_sub(MOST_COMPARED)..], newest)?;
         let is_doubtful = surprise >= DOUBTFUL[usize::from(6.0 * add(newest)[1] >= expected)];
-        let severity = if is_doubtful { Severity::Doubtful } else { Severity::Unusual };
-        (surprise >= UNUSUAL).then_some((severity, surprise, cut, expected))
+        let level = if is_doubtful { RemarkLevel::Doubt } else { RemarkLevel::Warning };
+        (surprise >= UNUSUAL).then_some((level, surprise, cut, expected))
     };
     let found = (earliest.max((days.len() / 3).clamp(4, 10))..days.len()).filter_map(test);
-    let (severity, _, cut, expected) =
+    let (level, _, cut, expected) =
         found.max_by(|one, other| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1)))?;
     let ([rows, found], day) =
         (add(&counts[cut..]), NaiveDate::from_num_days_from_ce_opt(days[cut])?);
-    let verb = if severity == Severity::Doubtful { "seem to" } else { "may" };
+    let verb = if level == RemarkLevel::Doubt { "seem to" } else { "may" };
     let text = format!(
         "labels {verb} be late, because {found} of the {rows} rows with {column} from {day} on are {class:?}, where earlier \
          days suggest {expected:.0}"
     );
     let lost_days = (days.len() - cut) as f64 * (1.0 - found / expected);
-    Some(MonthFinding::new(severity, "late-labels", text).of_size(lost_days))
+    Some(Remark::new(level, RemarkKind::LateLabels, text).of_size(lost_days))
 }
 
 fn add(days: &[[f64; 2]]) -> [f64; 2] {

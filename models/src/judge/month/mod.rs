@@ -43,20 +43,21 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{Datelike as _, NaiveDate};
-use quorate_protocols::workload::{Column, ColumnKind, Schema};
-use serde::{Deserialize, Serialize};
-
-use crate::error::LearnError;
-use crate::learn::model_file::ModelFile;
-use crate::schema_file::SchemaDocument;
-use crate::table::Table;
-use crate::table::window::{EventDays, Month, Window};
 use columns::{ColumnProfile, describe_column};
 use labels::{describe_unknown_labels, split_rows};
 use late_labels::{DailyCounts, count_days, find_late_labels};
+use quorate_protocols::workload::{Column, ColumnKind, Schema};
 use repeats::{find_doubled_rows, find_repeated_rows, hash_cells};
+use serde::{Deserialize, Serialize};
 use signal::LabelledRows;
 use skipped::find_skipped;
+
+use crate::error::LearnError;
+use crate::learn::model_file::ModelFile;
+use crate::remark::{Remark, RemarkExtent, RemarkKind, RemarkLevel};
+use crate::schema_file::SchemaDocument;
+use crate::table::Table;
+use crate::table::window::{EventDays, Month, Window};
 
 /// Accepted months that a record keeps: each season twice.
 const KEPT_MONTHS: usize = 24;
@@ -64,45 +65,6 @@ const KEPT_MONTHS: usize = 24;
 const SIZE_RATIOS: [f64; 2] = [1.4, 3.0];
 /// The day of a month after which its export must have a row, and the same if holidays can close the bank.
 const LEAST_LAST_DAYS: [u32; 2] = [25, 20];
-
-/// What a finding means for its month.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Severity {
-    /// The month goes on.
-    Unusual,
-    /// A person must decide.
-    Doubtful,
-    /// The export must be corrected.
-    Wrong,
-}
-
-/// Something that a check has found in an export.
-#[derive(Clone, Debug, Serialize)]
-pub struct MonthFinding {
-    pub severity: Severity,
-    /// A fixed word for programs, such as `late-labels`.
-    pub cause: &'static str,
-    pub text: String,
-    /// How bad a fault is that a bank may have every month.
-    #[serde(skip)]
-    size: Option<f64>,
-}
-
-impl MonthFinding {
-    #[must_use]
-    pub const fn new(severity: Severity, cause: &'static str, text: String) -> Self {
-        Self { severity, cause, text, size: None }
-    }
-
-    fn of_size(self, size: f64) -> Self {
-        Self { size: Some(size), ..self }
-    }
-
-    fn within(self, place: &str) -> Self {
-        Self { text: format!("{place}: {}", self.text), ..self }
-    }
-}
 
 /// What a bank keeps of an accepted export. It holds counts and medians, and no row.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -160,7 +122,7 @@ impl MonthlyExport<'_> {
     ///
     /// # Errors
     /// [`LearnError::Data`] if the table lacks a column of the schema, or its numbers are ambiguous.
-    pub fn review(&self) -> Result<(MonthRecord, Vec<MonthFinding>), LearnError> {
+    pub fn review(&self) -> Result<(MonthRecord, Vec<Remark>), LearnError> {
         let (table, schema) = (self.table, self.adapt_schema()?);
         let days = EventDays::find(table, Month::parse(self.month));
         let (mut months, mut findings) = self.split_months(days.as_ref());
@@ -182,13 +144,13 @@ impl MonthlyExport<'_> {
         let rows = Some((0..table.rows()).map(hash).fold(0, u64::wrapping_add));
         if rows == self.earlier.rows {
             let text = "the rows are those of the last accepted export".to_owned();
-            findings.push(MonthFinding::new(Severity::Wrong, "other-month", text));
+            findings.push(Remark::new(RemarkLevel::Fault, RemarkKind::OtherMonth, text));
         }
         if let Some(classes) = &classes {
             let unknown = describe_unknown_labels(table, &schema, classes);
             let text = unknown.map(|what| format!("the table {what}; map them by `values`"));
             findings.extend(
-                text.map(|text| MonthFinding::new(Severity::Wrong, "unknown-labels", text)),
+                text.map(|text| Remark::new(RemarkLevel::Fault, RemarkKind::UnknownLabels, text)),
             );
         }
         let repeated = find_repeated_rows(table, classes.as_ref().map_or(&[], |own| &own[1]));
@@ -217,7 +179,7 @@ impl MonthlyExport<'_> {
             record.months.pop_first();
         }
         findings.retain(|found| self.is_news(found, &mut record));
-        findings.sort_by_key(|own| core::cmp::Reverse(own.severity));
+        findings.sort_by_key(|own| core::cmp::Reverse(own.level));
         Ok((record, findings))
     }
 
@@ -234,13 +196,13 @@ impl MonthlyExport<'_> {
     }
 
     /// Returns the months that have more than stray rows, and the faults of the table's dates.
-    fn split_months(&self, days: Option<&EventDays>) -> (Vec<MonthRows>, Vec<MonthFinding>) {
+    fn split_months(&self, days: Option<&EventDays>) -> (Vec<MonthRows>, Vec<Remark>) {
         let new = |name, rows| MonthRows { name, rows, profile: MonthProfile::default() };
         let whole = || vec![new(self.month.to_owned(), (0..self.table.rows()).collect())];
         let Some(month) = Month::parse(self.month) else {
             let text =
                 format!("no date is checked, because {:?} is no month such as 2026-06", self.month);
-            let unchecked = MonthFinding::new(Severity::Unusual, "other-month", text);
+            let unchecked = Remark::new(RemarkLevel::Warning, RemarkKind::OtherMonth, text);
             return (whole(), Vec::from_iter(self.checks_dates.then_some(unchecked)));
         };
         let window = Window::new(self.table, month, days);
@@ -255,7 +217,7 @@ impl MonthlyExport<'_> {
                 self.table.rows(),
                 filled.last().map_or("", |last| &last.name)
             );
-            let fault = MonthFinding::new(Severity::Wrong, "other-month", text);
+            let fault = Remark::new(RemarkLevel::Fault, RemarkKind::OtherMonth, text);
             return if self.checks_dates {
                 (Vec::new(), vec![fault])
             } else {
@@ -304,12 +266,7 @@ impl MonthlyExport<'_> {
     }
 
     /// Compares one month with the accepted ones, or at first with the others of `all`.
-    fn judge_month(
-        &self,
-        own: &MonthRows,
-        all: &[MonthRows],
-        schema: &Schema,
-    ) -> Vec<MonthFinding> {
+    fn judge_month(&self, own: &MonthRows, all: &[MonthRows], schema: &Schema) -> Vec<Remark> {
         let (profile, is_newest) = (&own.profile, own.name == self.month);
         let (accepted, is_first) = (self.earlier.months.values(), self.earlier.months.is_empty());
         let beside = all.iter().filter(|other| is_first && other.name != own.name);
@@ -343,21 +300,21 @@ impl MonthlyExport<'_> {
                 unsigned.contains(&column.name),
             );
             let worst =
-                losses.into_iter().chain(sizes).chain(signs).max_by_key(|found| found.severity);
+                losses.into_iter().chain(sizes).chain(signs).max_by_key(|found| found.level);
             findings.extend(worst.map(|found| found.within(&format!("column {}", column.name))));
         }
         if is_newest {
             return findings;
         }
         // The owner cannot always correct another month, and has heard what is unusual in it.
-        let grave = findings.into_iter().filter(|found| found.severity > Severity::Unusual);
-        let soften = |found| MonthFinding { severity: Severity::Doubtful, ..found };
+        let grave = findings.into_iter().filter(|found| found.level > RemarkLevel::Warning);
+        let soften = |found| Remark { level: RemarkLevel::Doubt, ..found };
         let is_past = own.name.as_str() < self.month;
         grave.filter(|_| is_past).map(|found| soften(found).within(&own.name)).collect()
     }
 
     /// Finds accepted months that have lost rows or cases since, and a window that has shrunk.
-    fn find_losses(&self, months: &[MonthRows]) -> Vec<MonthFinding> {
+    fn find_losses(&self, months: &[MonthRows]) -> Vec<Remark> {
         let Some(oldest) = months.first() else { return Vec::new() };
         let accepted = self.earlier.months.range(oldest.name.clone()..);
         let losses = accepted.filter_map(|(name, before)| {
@@ -370,20 +327,20 @@ impl MonthlyExport<'_> {
             );
             // A window of so many days begins within its oldest month, and some cases are withdrawn.
             (if is_short { *name != oldest.name } else { 4 * (cases + 10) < 3 * before.cases })
-                .then(|| MonthFinding::new(Severity::Doubtful, "changed-month", text))
+                .then(|| Remark::new(RemarkLevel::Doubt, RemarkKind::ChangedMonth, text))
         });
         let [now, before] = [months.len(), self.earlier.width];
         let text = format!("the window has shrunk from {before} months to {now}");
-        let shrunk = MonthFinding::new(Severity::Unusual, "changed-month", text);
+        let shrunk = Remark::new(RemarkLevel::Warning, RemarkKind::ChangedMonth, text);
         losses.chain((now < before).then_some(shrunk)).collect()
     }
 
     /// Notes a fault that a bank may have every month. Returns false if the last accepted export had it too.
-    fn is_news(&self, found: &MonthFinding, record: &mut MonthRecord) -> bool {
-        let Some(size) = found.size else { return true };
+    fn is_news(&self, found: &Remark, record: &mut MonthRecord) -> bool {
+        let Some(RemarkExtent::Size(size)) = found.extent else { return true };
         // An accepted warning does not excuse a stop.
-        let keys = [found.cause.to_owned(), format!("{}, unusual", found.cause)];
-        let keys = &keys[..=usize::from(found.severity == Severity::Unusual)];
+        let keys = [found.kind.to_string(), format!("{}, unusual", found.kind)];
+        let keys = &keys[..=usize::from(found.level == RemarkLevel::Warning)];
         let mut accepted = keys.iter().filter_map(|key| self.earlier.faults.get_key_value(key));
         let usual = accepted.find(|(_, usual)| size <= 1.5 * **usual);
         // A fault must not grow unnoticed from month to month.
@@ -394,39 +351,40 @@ impl MonthlyExport<'_> {
 }
 
 /// Finds a month whose last `days` have no rows.
-fn find_cut_off(days: &BTreeSet<NaiveDate>) -> Option<MonthFinding> {
+fn find_cut_off(days: &BTreeSet<NaiveDate>) -> Option<Remark> {
     let last = *days.last().filter(|last| last.day() <= LEAST_LAST_DAYS[0])?;
     // Holidays close a bank that is closed on other days too, and any bank at the end of the year.
     let may_close = last.month() == 12 || last.day() as usize >= days.len() + 2;
     let is_holiday = may_close && last.day() > LEAST_LAST_DAYS[1];
-    let severity = if is_holiday { Severity::Unusual } else { Severity::Doubtful };
+    let level = if is_holiday { RemarkLevel::Warning } else { RemarkLevel::Doubt };
     let text = format!("no row is dated after {last}, so the export may be cut off");
-    Some(MonthFinding::new(severity, "cut-off", text).of_size(f64::from(31 - last.day())))
+    Some(Remark::new(level, RemarkKind::CutOff, text).of_size(f64::from(31 - last.day())))
 }
 
 /// Finds a week without rows before the last of a month's `days`.
-fn find_gap(days: &BTreeSet<NaiveDate>) -> Option<MonthFinding> {
+fn find_gap(days: &BTreeSet<NaiveDate>) -> Option<Remark> {
     let before = [0].into_iter().chain(days.iter().map(NaiveDate::day));
     let (gap, day) = before.zip(days).map(|(before, day)| (day.day() - before - 1, day)).max()?;
     let text = format!(
         "no row is dated in the {gap} days before {day}, so a part of the export may be missing"
     );
-    (gap >= 7)
-        .then(|| MonthFinding::new(Severity::Unusual, "missing-days", text).of_size(gap.into()))
+    (gap >= 7).then(|| {
+        Remark::new(RemarkLevel::Warning, RemarkKind::MissingDays, text).of_size(gap.into())
+    })
 }
 
 impl MonthProfile {
-    fn judge_size(&self, others: &[&Self]) -> Option<MonthFinding> {
+    fn judge_size(&self, others: &[&Self]) -> Option<Remark> {
         let ratio = |other: &usize| self.rows.max(*other) as f64 / self.rows.min(*other) as f64;
         let sizes = others.iter().map(|other| other.rows);
         let nearest = sizes.min_by(|one, other| ratio(one).total_cmp(&ratio(other)))?;
-        let severities = [Severity::Unusual, Severity::Doubtful].into_iter().zip(SIZE_RATIOS);
-        let (severity, _) = severities.rev().find(|(_, least)| ratio(&nearest) >= *least)?;
+        let levels = [RemarkLevel::Warning, RemarkLevel::Doubt].into_iter().zip(SIZE_RATIOS);
+        let (level, _) = levels.rev().find(|(_, least)| ratio(&nearest) >= *least)?;
         let text = format!(
             "the month has {} rows, but the most similar other month has {nearest}",
             self.rows
         );
-        Some(MonthFinding::new(severity, "other-size", text))
+        Some(Remark::new(level, RemarkKind::OtherSize, text))
     }
 }
 
@@ -441,6 +399,6 @@ pub fn find_export_faults(table: &Table, schema: &Schema) -> Vec<String> {
         find_late_labels(&counts, i32::MIN, [&schema.classes[1], &table.header()[days.column]])
     };
     let repeated = find_repeated_rows(table, classes.as_ref().map_or(&[], |own| &own[1]));
-    let faults = repeated.into_iter().chain(late()).filter(|own| own.severity > Severity::Unusual);
+    let faults = repeated.into_iter().chain(late()).filter(|own| own.level > RemarkLevel::Warning);
     faults.map(|own| own.text).collect()
 }

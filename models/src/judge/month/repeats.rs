@@ -5,7 +5,7 @@ use std::hash::Hasher as _;
 
 use siphasher::sip::SipHasher13;
 
-use super::{MonthFinding, Severity};
+use crate::remark::{Remark, RemarkKind, RemarkLevel};
 use crate::table::{Cell, Table};
 
 /// Share of repeated rows that a sound export can have.
@@ -30,7 +30,7 @@ pub(super) fn hash_cells(
 }
 
 /// Finds more equal rows than chance explains. `cases` are the positive rows.
-pub(super) fn find_repeated_rows(table: &Table, cases: &[usize]) -> Option<MonthFinding> {
+pub(super) fn find_repeated_rows(table: &Table, cases: &[usize]) -> Option<Remark> {
     let (rows, columns, mut seen) = (table.rows(), 0..table.header().len(), HashSet::new());
     let (distinct, repeated): (Vec<usize>, Vec<usize>) =
         (0..rows).partition(|row| seen.insert(hash_cells(table, *row, columns.clone())));
@@ -54,7 +54,7 @@ pub(super) fn find_repeated_rows(table: &Table, cases: &[usize]) -> Option<Month
     (has_key && repeated.len() as f64 > 10.0 * by_chance).then(|| {
         let (count, line) = (repeated.len(), table.name_line(repeated[0]));
         let text = format!("{count} of {rows} rows repeat an earlier row, the first in {line}");
-        MonthFinding::new(Severity::Doubtful, "repeated-rows", text)
+        Remark::new(RemarkLevel::Doubt, RemarkKind::RepeatedRows, text)
             .of_size(count as f64 / rows as f64)
     })
 }
@@ -64,7 +64,7 @@ pub(super) fn find_doubled_rows(
     table: &Table,
     rows: &[usize],
     columns: &[usize],
-) -> Option<MonthFinding> {
+) -> Option<Remark> {
     let mut counts = HashMap::<u64, usize>::new();
     for row in rows {
         *counts.entry(hash_cells(table, *row, columns.iter().copied())).or_default() += 1;
@@ -73,6 +73,6 @@ pub(super) fn find_doubled_rows(
     let even = counts.values().filter(|count| count.is_multiple_of(2)).count();
     (counts.len() >= 30 && 20 * even >= 19 * counts.len()).then(|| {
         let text = format!("rows repeat: nearly each of {} rows has a twin", rows.len());
-        MonthFinding::new(Severity::Doubtful, "repeated-rows", text).of_size(0.5)
+        Remark::new(RemarkLevel::Doubt, RemarkKind::RepeatedRows, text).of_size(0.5)
     })
 }

@@ -3,11 +3,11 @@
 use quorate_protocols::workload::{Schema, Workload};
 
 use super::labels::BURST;
-use super::{MonthFinding, Severity};
 use crate::judge::choice::later_rows::RowKeys;
 use crate::judge::choice::reference::{make_reader, score_unseen};
 use crate::learn::metrics::auc;
 use crate::learn::model_file::ModelFile;
+use crate::remark::{Remark, RemarkKind, RemarkLevel};
 use crate::rows::data::Dataset;
 use crate::rows::table_read::read_all_rows;
 use crate::table::Table;
@@ -77,10 +77,7 @@ impl<'a> LabelledRows<'a> {
     }
 
     /// Returns how well the classes can be told apart, and a fault if that is far below the `earlier` months.
-    pub(super) fn judge_ranking(
-        &self,
-        mut earlier: Vec<f64>,
-    ) -> (Option<f64>, Option<MonthFinding>) {
+    pub(super) fn judge_ranking(&self, mut earlier: Vec<f64>) -> (Option<f64>, Option<Remark>) {
         let cases = self.is_case.iter().filter(|own| **own).count();
         let (rarer, rows) = (cases.min(self.rows.len() - cases), self.rows.len());
         earlier.sort_by(f64::total_cmp);
@@ -110,7 +107,7 @@ impl<'a> LabelledRows<'a> {
                 "the model in use has an AUC of {in_use:.2}, but small trees reach {best:.3} instead of {usual:.2}, so a column may \
                  give the label away"
             );
-            return (None, Some(MonthFinding::new(Severity::Doubtful, "leaked-labels", text)));
+            return (None, Some(Remark::new(RemarkLevel::Doubt, RemarkKind::LeakedLabels, text)));
         }
         let before = known.map_or(String::new(), |usual| format!(" instead of {usual:.2}"));
         let text = format!(
@@ -120,22 +117,22 @@ impl<'a> LabelledRows<'a> {
             best < least && usual > 0.6 && (known.is_some() || rarer >= LEAST_CASES[1]);
         (
             Some(best),
-            is_doubtful.then(|| MonthFinding::new(Severity::Doubtful, "shuffled-labels", text)),
+            is_doubtful.then(|| Remark::new(RemarkLevel::Doubt, RemarkKind::ShuffledLabels, text)),
         )
     }
 
     /// Finds reversed labels of two frequent classes, whose shares look alike either way.
-    pub(super) fn find_reversed_ranking(&self) -> Option<MonthFinding> {
+    pub(super) fn find_reversed_ranking(&self) -> Option<Remark> {
         let cases = self.is_case.iter().filter(|own| **own).count() as f64 * self.weights[1];
         let others = self.is_case.iter().filter(|own| !**own).count() as f64 * self.weights[0];
         let is_balanced = 5.0 * cases.min(others) > (cases + others).max(500.0);
         let auc = auc(&self.scored.as_ref().filter(|_| is_balanced)?.1, &self.is_case);
         let text = format!("the model in use has an AUC of {auc:.2}, so labels may be reversed");
-        (auc < 0.4).then(|| MonthFinding::new(Severity::Doubtful, "reversed-labels", text))
+        (auc < 0.4).then(|| Remark::new(RemarkLevel::Doubt, RemarkKind::ReversedLabels, text))
     }
 
     /// Finds far more rows with the negative label than expected among those that the model in use takes for cases.
-    pub(super) fn find_denied_cases(&self) -> Option<MonthFinding> {
+    pub(super) fn find_denied_cases(&self) -> Option<Remark> {
         let (_, scores) = self
             .scored
             .as_ref()
@@ -170,6 +167,6 @@ impl<'a> LabelledRows<'a> {
             negative - 1.0,
             self.table.name_line(self.rows[surest])
         );
-        Some(MonthFinding::new(Severity::Doubtful, "denied-cases", text).of_size(shortfall))
+        Some(Remark::new(RemarkLevel::Doubt, RemarkKind::DeniedCases, text).of_size(shortfall))
     }
 }

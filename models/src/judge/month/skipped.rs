@@ -2,7 +2,7 @@
 
 use quorate_protocols::workload::{ColumnKind, Quantity, Schema};
 
-use super::{MonthFinding, Severity};
+use crate::remark::{Remark, RemarkKind, RemarkLevel};
 use crate::table::window::EventDays;
 use crate::table::{CellValue, Table};
 
@@ -12,20 +12,20 @@ pub(super) fn find_skipped(
     schema: &Schema,
     days: Option<&EventDays>,
     classes: Option<&[Vec<usize>; 3]>,
-) -> Vec<MonthFinding> {
+) -> Vec<Remark> {
     let (mut notes, mut findings) = (table.notes().to_vec(), Vec::new());
     let share = |rows: usize| rows as f64 / table.rows() as f64;
     if let Some(note) = table.describe_unread() {
         notes.retain(|other| *other != note);
         // The label of such a line is unknown, and a free text that breaks it is typical of a fraud.
         findings.push(
-            MonthFinding::new(Severity::Doubtful, "broken-lines", note)
+            Remark::new(RemarkLevel::Doubt, RemarkKind::BrokenLines, note)
                 .of_size(share(table.unread.len())),
         );
     }
     if !notes.is_empty() {
         findings.push(
-            MonthFinding::new(Severity::Unusual, "skipped-lines", notes.join("; "))
+            Remark::new(RemarkLevel::Warning, RemarkKind::SkippedLines, notes.join("; "))
                 .of_size(notes.len() as f64),
         );
     }
@@ -59,8 +59,9 @@ pub(super) fn find_skipped(
     if !cells.is_empty() {
         let text = Vec::from_iter(cells.iter().map(describe)).join("; ");
         let size = share(cells.iter().map(|(_, rows)| rows.len()).sum());
-        findings
-            .push(MonthFinding::new(Severity::Unusual, "unreadable-values", text).of_size(size));
+        findings.push(
+            Remark::new(RemarkLevel::Warning, RemarkKind::UnreadableValues, text).of_size(size),
+        );
     }
     findings
 }

@@ -9,7 +9,7 @@ fn review(
     (month, table): (&str, &Table),
     schema: &SchemaDocument,
     (earlier, model): (&MonthRecord, Option<&ModelFile>),
-) -> (MonthRecord, Vec<MonthFinding>) {
+) -> (MonthRecord, Vec<Remark>) {
     let find_limit = &|_: &str| None;
     let export =
         MonthlyExport { month, table, schema, earlier, model, find_limit, checks_dates: true };
@@ -84,7 +84,7 @@ fn run_consortium(number: u64, months: usize, training: Training, stops: &mut St
             Vec::from_iter((0..5).map(|bank| tabulate(older(bank).chain(&banks[bank][at]))));
         let check = |table: &Table, record: &MonthRecord| {
             let (next, findings) = review((&month, table), &schema, (record, in_use.as_ref()));
-            (next, findings.into_iter().filter(|own| own.severity > Severity::Unusual))
+            (next, findings.into_iter().filter(|own| own.level > RemarkLevel::Warning))
         };
         let train = |tables: &[&Table]| training.run(&schema, tables, 100 * number + at as u64);
         let object = |table, new| find_regression(table, [in_use.as_ref()?, new], "bank").unwrap();
@@ -103,7 +103,10 @@ fn run_consortium(number: u64, months: usize, training: Training, stops: &mut St
                 tabulate(banks[sender][at.saturating_sub(width)..at].iter().flatten()),
             );
             for (cause, table) in broken.iter().chain([&stale]) {
-                count(*cause, check(table, &records[sender]).1.any(|own| own.cause == *cause));
+                count(
+                    *cause,
+                    check(table, &records[sender]).1.any(|own| own.kind.to_string() == *cause),
+                );
             }
             all[sender] = &broken.iter().find(|(cause, _)| *cause == HIDDEN_KIND).unwrap().1;
             let ruined = train(&all);
@@ -161,7 +164,7 @@ fn holidays_stop_no_month() {
             &schema,
             (&none, None),
         );
-        assert!(findings.iter().all(|own| own.severity == Severity::Unusual), "{findings:?}");
+        assert!(findings.iter().all(|own| own.level == RemarkLevel::Warning), "{findings:?}");
     }
 }
 
@@ -212,13 +215,13 @@ fn whatever_is_skipped_or_unreadable_is_a_finding_in_its_first_month() {
 fn a_fault_that_was_accepted_last_month_is_not_repeated_until_it_grows() {
     let schema = infer(&tabulate(&draw_month(1, 0)));
     let mut record = MonthRecord::default();
-    let expected = [Some(Severity::Doubtful), None, Some(Severity::Doubtful)];
-    for ((month, repeated), severity) in [(0, 20), (1, 15), (2, 11)].into_iter().zip(expected) {
+    let expected = [Some(RemarkLevel::Doubt), None, Some(RemarkLevel::Doubt)];
+    for ((month, repeated), level) in [(0, 20), (1, 15), (2, 11)].into_iter().zip(expected) {
         let rows = draw_month(1, month);
         let table = tabulate(rows.iter().chain(&rows[..rows.len() / repeated]));
         let (next, findings) = review((&name_month(month), &table), &schema, (&record, None));
-        let found = findings.iter().find(|own| own.cause == "repeated-rows");
-        assert_eq!(found.map(|own| own.severity), severity, "{findings:?}");
+        let found = findings.iter().find(|own| own.kind == RemarkKind::RepeatedRows);
+        assert_eq!(found.map(|own| own.level), level, "{findings:?}");
         record = next;
     }
 }
@@ -232,7 +235,7 @@ fn a_first_window_is_compared_with_itself_and_with_the_schema() {
         rows.iter_mut().for_each(spoil);
         rows.retain(|row| row.day > 0);
         let (_, findings) = review(("2026-03", &tabulate(&rows)), &schema, (&none, None));
-        let stops = findings.into_iter().filter(|own| own.severity > Severity::Unusual);
+        let stops = findings.into_iter().filter(|own| own.level > RemarkLevel::Warning);
         Vec::from_iter(stops.map(|own| own.text)).join("; ")
     };
     assert_eq!(find(|_| ()), "");
@@ -254,18 +257,18 @@ fn an_accepted_month_that_has_lost_rows_or_labels_stops_the_next() {
         rows.iter_mut().for_each(spoil);
         rows.retain(|row| row.day > 0);
         let (_, findings) = review(("2026-04", &tabulate(&rows)), &schema, (&record, None));
-        let own = |own: &MonthFinding| own.cause == "changed-month" || own.text.contains("equal");
-        Vec::from_iter(findings.into_iter().filter(own).map(|found| found.severity))
+        let own = |own: &Remark| own.kind == RemarkKind::ChangedMonth || own.text.contains("equal");
+        Vec::from_iter(findings.into_iter().filter(own).map(|found| found.level))
     };
     assert_eq!(find(|row| row.day *= usize::from(row.month > 1 || row.day > 10)), []);
-    assert_eq!(find(|row| row.day *= usize::from(row.month > 1)), [Severity::Unusual]);
-    assert_eq!(find(|row| row.day *= usize::from(row.month != 2))[0], Severity::Doubtful);
+    assert_eq!(find(|row| row.day *= usize::from(row.month > 1)), [RemarkLevel::Warning]);
+    assert_eq!(find(|row| row.day *= usize::from(row.month != 2))[0], RemarkLevel::Doubt);
     for spoil in [
         |row: &mut Payment| row.day *= usize::from(row.month != 2 || row.day < 13),
         |row: &mut Payment| row.is_fraud &= row.month != 2 || row.day < 6,
         |row: &mut Payment| row.age = row.age.map(|age| if row.month == 3 { 50 } else { age }),
     ] {
-        assert_eq!(find(spoil), [Severity::Doubtful]);
+        assert_eq!(find(spoil), [RemarkLevel::Doubt]);
     }
 }
 

@@ -16,8 +16,9 @@ use super::super::train::shuffle;
 use super::full::{compare_fits, score_fits};
 use super::{apart, is_marked, plan, train_references};
 use crate::encoding::validation::ValidationRule;
-use crate::rows::data::{Dataset, Table};
+use crate::rows::data::Dataset;
 use crate::rows::table_read::TableRead;
+use crate::table::Table;
 
 /// The settings of [`find_exposed_rows`].
 #[derive(Clone, Copy, Debug)]

@@ -23,8 +23,9 @@ use crate::learn::LearnError;
 use crate::learn::metrics::average_precision;
 use crate::learn::model_file::leanings;
 use crate::learn::plaintext_reference::alone;
-use crate::rows::data::{ColumnReader, Dataset, Table, real_value};
+use crate::rows::data::{ColumnReader, Dataset, real_value};
 use crate::rows::fit::readable_rows;
+use crate::table::Table;
 use crate::vertical::block::fill_targets;
 use crate::vertical::fit::explained;
 

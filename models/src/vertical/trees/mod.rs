@@ -25,12 +25,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-pub use last::{LastModel, LastModelGain, OTHERS};
-
 use super::part::outputs;
 use crate::learn::LearnError;
 use crate::learn::local_trees::xgboost_features;
-use crate::rows::data::{ColumnReader, Table};
+use crate::rows::data::ColumnReader;
+use crate::table::Table;
+pub use last::{LastModel, LastModelGain, OTHERS};
 
 /// Share of a column's variance from which a score counts as giving the column away.
 const REVEALING: f64 = 0.5;

@@ -21,14 +21,13 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::MethodFilter as M;
 use axum::{Extension, Form, Json, Router};
-use quorate_client::api::JobSpec;
-use quorate_client::api::{Hex32, JobStatus};
+use maud::html;
+use quorate_client::api::{Hex32, JobSpec, JobStatus};
 use quorate_protocols::rejection::{Code, Rejection};
 use quorate_protocols::text::Escaped;
 use quorate_runtime::invitations::InvitationLine;
 use quorate_service::access::rights::{Right, Routes};
-use quorate_service::access::session;
-use quorate_service::access::{LoginProvider, Principal, Returned};
+use quorate_service::access::{LoginProvider, Principal, Returned, session};
 use quorate_service::audit_log::log_routes::make_receipt;
 use quorate_service::audit_log::{self, redaction};
 use quorate_service::driver::Failure;
@@ -40,9 +39,8 @@ use reqwest::Url;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::PageQuery;
-use super::jobs::JobSelection;
-use super::{Aggregator, SharedAggregator, cosigning, jobs, outcomes};
+use super::jobs::{self, JobSelection};
+use super::{Aggregator, PageQuery, SharedAggregator, cosigning, outcomes};
 
 /// Jobs of one page.
 const JOBS: usize = 50;
@@ -366,7 +364,7 @@ async fn show(
         outcomes::report(state, path).await.map_or_else(|_| Vec::new(), |Json(rounds)| rounds);
     let result = match jobs::may_read_result(&aggregator, &job, &principal).await? {
         true => render_result(&aggregator, &status).await,
-        false => String::new(),
+        false => maud::Html::default(),
     };
     // A shared store has no entries.
     let entries =
@@ -375,7 +373,7 @@ async fn show(
 }
 
 /// Renders the model of a finished training, or else the newest quality and the link to a result.
-async fn render_result(aggregator: &SharedAggregator, status: &JobStatus) -> String {
+async fn render_result(aggregator: &SharedAggregator, status: &JobStatus) -> maud::Html {
     let job = status.job.into();
     let model = found::load_model(aggregator, status).await;
     match model.and_then(|model| model.as_ref().map(model::render).transpose()) {
@@ -383,7 +381,7 @@ async fn render_result(aggregator: &SharedAggregator, status: &JobStatus) -> Str
         Ok(None) => pages::result(status, found::has_lines(aggregator, &job).await),
         Err(error) => {
             tracing::warn!(%job, error = format!("{error:#}"), "cannot show the model");
-            pages::result(status, false) + pages::NO_RESULT
+            html! { (pages::result(status, false)) (pages::no_result()) }
         }
     }
 }

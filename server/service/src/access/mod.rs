@@ -17,7 +17,6 @@ mod tokens;
 pub mod trail;
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
@@ -28,7 +27,9 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{Extensions, HeaderMap, StatusCode};
 use futures_util::future::BoxFuture;
 use ipnet::IpNet;
+use passthrough::Passthrough;
 use quorate_crypto::keys::VerifyKey;
+use quorate_files::{OWNER_ONLY, StagedFile};
 use quorate_protocols::json::from_json;
 use quorate_protocols::wire::Name;
 use quorate_runtime::address::service_address;
@@ -40,6 +41,7 @@ use quorate_runtime::invitations::{InvitationLine, KnownService, ServiceKind, To
 use quorate_runtime::store::{Batch, Store, StoreOptions};
 use quorate_runtime::transport::TOKEN_EXPIRED;
 use rand_core::Rng as _;
+use tokens::{ApiToken, CallerRole};
 use zeroize::Zeroizing;
 
 use crate::http::observe::Asker;
@@ -50,10 +52,8 @@ pub use approval::BackupApproval;
 pub use invitations::{Granted, Invitations};
 pub use oidc::{ClientSecret, OidcSettings};
 pub use oidc::{LoginProvider, Returned, is_person, revoke_all_logins};
-use passthrough::Passthrough;
 pub use revocation::{NO_REVOCATIONS, POSITION_HEADER, REVOCATIONS_HEADER};
 pub(crate) use tokens::PersonQuery;
-use tokens::{ApiToken, CallerRole};
 pub use tokens::{act, role_name, routes as token_routes, suspend_all as suspend_tokens};
 
 #[cfg(test)]
@@ -422,19 +422,9 @@ fn near(service: &KnownService, listen: SocketAddr, root: Option<Vec<u8>>) -> Kn
 
 /// Replaces a file that only its owner reads.
 fn private(path: &Path, text: &str) -> anyhow::Result<()> {
-    use std::io::Write as _;
-    let new = path.with_extension("new");
-    drop(fs::remove_file(&new));
-    let mut options = fs::OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let written = options.open(&new).and_then(|mut file| {
-        file.write_all(text.as_bytes())?;
-        file.write_all(b"\n")?;
-        file.sync_all()
-    });
-    written.and_then(|()| fs::rename(&new, path)).with_context(|| path.display().to_string())
+    let written = StagedFile::beside(path, OWNER_ONLY)
+        .and_then(|new| new.commit(format!("{text}\n").as_bytes()));
+    written.with_context(|| path.display().to_string())
 }
 
 /// Bytes in PEM.

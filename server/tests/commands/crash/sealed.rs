@@ -6,8 +6,8 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 
-use quorate_client::learn::data::Dataset;
 use quorate_client::learn::model_file::ModelFile;
+use quorate_client::rows::data::Dataset;
 use quorate_client::table::Table;
 use quorate_launcher::value_noise::SealedCourse;
 use quorate_protocols::workload::Workload;

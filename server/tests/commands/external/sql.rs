@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_client::learn::infer::{Hints, infer};
+use quorate_client::schema_file::infer::{Hints, infer};
 use quorate_client::table::Table;
 use quorate_tests::Postgres;
 use serde_json::{Value, json};

@@ -290,11 +290,16 @@ async fn a_repeated_copy_includes_later_changes_and_finishes_only_its_own_databa
     add_job(&store, "erased").await;
     store.close().await;
     // These attempts copy everything, and then fail to close the folder.
-    std::fs::create_dir(folder.join("moved.new")).unwrap();
+    let mark = folder.join("moved");
     for places in [&stale, &places] {
-        assert!(copy(&folder, places).unwrap_err().contains("moved.new"));
+        wait_for_unlock(&folder);
+        let store = Store::open(&folder).await.unwrap();
+        let block_mark = |_, _| std::fs::create_dir_all(&mark).unwrap();
+        let error = store.copy_into(places, block_mark).await.unwrap_err().to_string();
+        assert!(error.contains(mark.to_str().unwrap()), "{error}");
+        std::fs::remove_dir(&mark).unwrap();
     }
-    std::fs::remove_dir(folder.join("moved.new")).unwrap();
+    wait_for_unlock(&folder);
     Store::open(&other).await.unwrap().close().await;
     assert!(copy(&other, &places).unwrap_err().contains("not empty"));
     let store = Store::open(&folder).await.unwrap();

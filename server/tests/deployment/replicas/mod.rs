@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use quorate_client::api::{JobSpec, SumTable, TrainTable};
-use quorate_client::learn::data::Dataset;
+use quorate_client::rows::data::Dataset;
 use quorate_client::table::Table;
+use quorate_launcher::job::WatchedRound;
 use quorate_protocols::workload::{ModelSpec, TrainSpec};
 use quorate_server::demo::data::{LearningSource, PreparedData};
-use quorate_server::demo::job::WatchedRound;
 use world::ReplicaWorld;
 
 use crate::test_program;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use quorate_client::api::{Hex32, JobOutcome, JobSpec};
-use quorate_server::demo::job::{AggregatorClient, Followed, WatchedRound};
+use quorate_launcher::job::{AggregatorClient, Followed, WatchedRound};
 use quorate_tests::testbed::{Testbed, text};
 use quorate_tests::{Bucket, Postgres, balance};
 

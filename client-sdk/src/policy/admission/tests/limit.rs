@@ -135,7 +135,7 @@ fn list_counted_rows(owner: &OwnerRules, mutant: Mutant) -> Vec<u64> {
     let origin = TableOrigin::Program(Arc::new(move |how| Table::parse_with(text.as_bytes(), how)));
     let mut source = DataSource::from(origin);
     if mutant != Mutant::AllRows {
-        owner.to_reading().unwrap().apply(&mut source.options, &mut source.own);
+        source = source.under(&owner.to_reading().unwrap());
     }
     let table = source.origin.read(&source.options).unwrap();
     (0..table.rows()).map(|row| table.line(row)).collect()

@@ -13,7 +13,7 @@ use quorate_protocols::workload::{ColumnKind, Workload};
 
 use super::rules::{Approval, RULES, Rule, StoredFacts, apply};
 use crate::api::JobSpec;
-use crate::input::table_check::reject_table_as_vectors;
+use crate::input::checks::reject_table_as_vectors;
 use crate::party::{DataSource, PartyError};
 use crate::policy::decision::Decision;
 use crate::policy::owner_rules::OwnerRules;

@@ -7,13 +7,12 @@ use serde_json::{Value, json};
 
 use super::super::super::continued::continued;
 use super::super::super::plaintext_reference::alone;
-use super::super::BinnedRows;
 use super::super::portable::portable;
-use super::super::{SCORE_UNIT, features};
+use super::super::{BinnedRows, SCORE_UNIT, features};
 use super::*;
 use crate::export::{DecisionTree, Holds, ModelSums, Test};
-use crate::rows::data::Table;
 use crate::schema_file::inference::infer::{Hints, infer_schema};
+use crate::table::Table;
 
 const ROWS: usize = 900;
 const CHANNELS: [&str; 3] = ["web", "shop", "phone"];

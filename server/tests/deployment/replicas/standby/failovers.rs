@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use quorate_server::demo::job::WatchedRound;
+use quorate_launcher::job::WatchedRound;
 use quorate_tests::Postgres;
 use quorate_tests::testbed::{PATIENCE, Testbed};
 use tokio::time::sleep;

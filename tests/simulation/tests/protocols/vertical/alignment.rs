@@ -1,6 +1,6 @@
 //! How the columns of a row become its identifier, and which stored alignments go on.
 
-use quorate_models::learn::data::Table;
+use quorate_models::table::Table;
 use quorate_models::vertical::identify::{CaseRule, Characters, ColumnRule, IdentifierRule};
 use quorate_protocols::fedv::aggregator::VerticalAggregatorJob;
 use quorate_protocols::job::JobPhase;

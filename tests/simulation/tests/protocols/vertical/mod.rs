@@ -9,7 +9,8 @@ mod trees;
 
 use std::path::Path;
 
-use quorate_models::learn::data::{Hints, Table, infer_schema};
+use quorate_models::schema_file::infer::{Hints, infer_schema};
+use quorate_models::table::Table;
 use quorate_models::vertical::block::{features, targets};
 use quorate_models::vertical::fit::held_out;
 use quorate_protocols::round::aggregator::Outcome;

@@ -3,9 +3,11 @@
 use std::fmt::Write as _;
 
 use quorate_crypto::keys::Identity;
-use quorate_models::learn::data::{Dataset, Hints, Table, infer_schema};
 use quorate_models::learn::local_trees::LocalTrees;
 use quorate_models::learn::metrics::{auc, average_precision};
+use quorate_models::rows::data::Dataset;
+use quorate_models::schema_file::infer::{Hints, infer_schema};
+use quorate_models::table::Table;
 use quorate_models::vertical::block::targets;
 use quorate_models::vertical::fit::explained;
 use quorate_models::vertical::trees::{LastModel, find_revealed, read_columns};

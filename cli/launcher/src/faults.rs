@@ -1,9 +1,15 @@
-//! The demo's faults: a bank that joins late, one that drops out and returns, parties and an aggregator
+//! A demo's faults: a bank that joins late, one that drops out and returns, parties and an aggregator
 //! that are killed and started again.
 
 use quorate_client::api::JobStatus;
-use quorate_launcher::fleet::Fleet;
 use quorate_protocols::job::JobPhase;
+use serde::Deserialize;
+
+use crate::fleet::Fleet;
+
+/// The phases of a payments job, as its network reports them.
+const PHASES: [&str; 8] =
+    ["key", "setup", "joined", "flagged", "summed", "frozen", "trained", "serving"];
 
 /// What happens once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +48,12 @@ enum ProgressUnit {
 
 impl ProgressUnit {
     /// How far a job is.
-    const fn of(self, status: &JobStatus) -> u32 {
+    fn of(self, status: &JobStatus, fleet: &Fleet) -> u32 {
         match self {
             Self::Round => status.round,
-            Self::Batch | Self::Phase => status.opened,
+            Self::Batch => status.opened,
+            // The aggregator only carries letters.
+            Self::Phase => fleet.banks.first().map_or(0, |network| find_phase(&network.log())),
         }
     }
 
@@ -56,6 +64,18 @@ impl ProgressUnit {
             Self::Phase => "phase",
         }
     }
+}
+
+/// Returns the place of the last phase in a network's log.
+fn find_phase(log: &str) -> u32 {
+    #[derive(Deserialize)]
+    struct PhaseReport {
+        phase: String,
+    }
+    let reports = log.lines().filter_map(|line| serde_json::from_str::<PhaseReport>(line).ok());
+    let places =
+        reports.filter_map(|report| (0..).zip(PHASES).find(|(_, name)| *name == report.phase));
+    places.map(|(place, _)| place).max().unwrap_or(0)
 }
 
 /// Faults still to come, in the order of their rounds.
@@ -138,7 +158,7 @@ impl FaultSchedule {
         fleet: &mut Fleet,
     ) -> anyhow::Result<Vec<String>> {
         let mut said = Vec::new();
-        let (unit, at) = (self.unit, self.unit.of(status));
+        let (unit, at) = (self.unit, self.unit.of(status, fleet));
         let due = |fault: &ScheduledFault| fault.due(unit, at, status);
         while let Some(fault) = self.coming.first().copied().filter(due) {
             self.coming.remove(0);
@@ -154,7 +174,7 @@ impl ScheduledFault {
         let moment = match self.what {
             What::Join(_) | What::Return(_) | What::Restart(_) | What::Authority => true,
             What::Drop(_) => unit == ProgressUnit::Phase || status.phase == JobPhase::Collecting,
-            What::Aggregator => !status.submitted.is_empty(),
+            What::Aggregator => unit == ProgressUnit::Phase || !status.submitted.is_empty(),
         };
         at >= self.round && moment
     }

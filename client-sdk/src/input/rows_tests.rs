@@ -5,15 +5,21 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate_protocols::workload::{BayesSpec, ColumnKind, Missing, Quantity, TableSpec};
+use quorate_models::internal::RemarkKind;
+use quorate_protocols::job::Manifest;
+use quorate_protocols::model::ModelState;
+use quorate_protocols::wire::Name;
+use quorate_protocols::workload::{BayesSpec, ColumnKind, Missing, Quantity, TableSpec, Workload};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::*;
-use crate::learn::data::{Hints, infer_schema};
-use crate::party::DataSource;
-use crate::sample_jobs::{counts, exact, noised, texts};
-use crate::table::Cell;
+use super::job_table::JobTable;
+use super::source::DataSource;
+use super::trainer::{LocalTraining as _, TableTrainer};
+use crate::sample_jobs::{counts, exact, name, noised, texts};
+use crate::schema_file::infer::{Hints, infer_schema};
+use crate::score::scoring::OTHERWISE;
+use crate::table::{Cell, ReadOptions, Table, TableOrigin};
 
 fn workload(columns: impl IntoIterator<Item = (&'static str, ColumnKind)>) -> Workload {
     counts(columns, "late", 1 << 20)
@@ -40,11 +46,15 @@ fn of_all_kinds() -> Workload {
     ])
 }
 
+fn read(source: &DataSource, job: &Manifest) -> JobTable {
+    JobTable::read(source, &name("p"), job, None, |_| Ok(()))
+        .unwrap_or_else(|error| panic!("{error:#}"))
+}
+
 /// How often each row counts, as the job sees it.
 fn counted(origin: TableOrigin, job: &Manifest) -> HashMap<(Vec<u64>, Vec<u32>, u32), i32> {
-    let mut trainer = CsvTrainer::of(Name::new("p").unwrap(), origin);
-    let data = &trainer.rows(job).unwrap_or_else(|error| panic!("{error:#}")).data;
-    let data = data.sample().unwrap();
+    let table = read(&origin.into(), job);
+    let data = table.rows.sample().unwrap();
     let mut counts = HashMap::new();
     for row in 0..data.rows {
         let row = data.select(&[row]);
@@ -248,18 +258,23 @@ fn a_clean_file_counts_alike_with_noise_and_without() {
 
 /// What a trainer tells the owner of `text`, and how many rows it contributes.
 fn told(text_of_file: &str, job: &Manifest, most_lost: f64) -> (String, u64) {
-    let trainer = CsvTrainer::of(Name::new("p").unwrap(), text(text_of_file));
-    let mut trainer = trainer.losing(most_lost);
-    trainer.check(job).unwrap_or_else(|error| panic!("{text_of_file}: {error:#}"));
-    let contribution = trainer.contribution(job, 0, &ModelState::of_job(job)).unwrap();
-    (trainer.notes().join("\n"), contribution.rows)
+    let source = DataSource { most_lost, ..text(text_of_file).into() };
+    let remarks = read(&source, job).remarks;
+    let notes = Vec::from_iter(
+        remarks.iter().filter(|remark| remark.extent.is_none()).map(|remark| remark.text.as_str()),
+    );
+    let contribution = TableTrainer::new(name("p"), source)
+        .contribution(job, 0, &ModelState::of_job(job))
+        .unwrap();
+    (notes.join("\n"), contribution.rows)
 }
 
 #[test]
 fn a_party_that_loses_too_much_takes_part_without_rows() {
     let file = "amount,late\n5000,no\n6000,yes\n7000,no\n1,no\n";
     let job = exact(workload([amount()]));
-    assert_eq!(told(file, &job, 0.8), (String::new(), 4));
+    let warning = format!("column amount: more than half of the values are lost. {OTHERWISE}");
+    assert_eq!(told(file, &job, 0.8), (warning, 4));
     let (notes, rows) = told(file, &job, 0.5);
     assert!(
         rows == 0
@@ -365,9 +380,8 @@ fn every_cause_of_lost_rows_has_the_same_kind() {
         (unknown, 0.5, [true, true]),
     ] {
         let is_lost = |job| {
-            let mut trainer = CsvTrainer::of(Name::new("p").unwrap(), text(file)).losing(most_lost);
-            trainer.check(job).unwrap();
-            trainer.remarks().iter().any(|remark| remark.kind == RemarkKind::ValuesLost)
+            let source = DataSource { most_lost, ..text(file).into() };
+            read(&source, job).remarks.iter().any(|remark| remark.kind == RemarkKind::ValuesLost)
         };
         assert_eq!(jobs.each_ref().map(is_lost), expected, "{most_lost}: {file}");
     }

@@ -1,21 +1,12 @@
 //! `quorate demo --protocol pv4fad`: a payment network and its banks train a fraud forest through real
 //! services, under faults, score later payments, and are compared with the same in the clear.
 
-mod course;
-mod figures;
-mod outcome;
-
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use course::PaymentsProgress;
-use figures::PaymentsFigures;
-use outcome::PaymentsDemoOutcome;
-use quorate_client::api::{Hex32, JobSpec, ThresholdTable};
-use quorate_launcher::fleet::{COLLUDERS, Fleet, K_MIN};
-use quorate_launcher::supervisor::until_stopped;
+use quorate_client::api::{JobSpec, ThresholdTable};
+use quorate_launcher::faults::FaultSchedule;
+use quorate_launcher::fleet::{COLLUDERS, K_MIN};
 use quorate_models::payments::bank_name;
 use quorate_models::payments::generate::{self, PaymentsSpec};
 use quorate_models::payments::record::read_payments;
@@ -23,9 +14,8 @@ use quorate_models::payments::reference::plaintext::{DEPTH, TREES};
 use quorate_protocols::wire::Name;
 use quorate_protocols::workload::{MAX_QUERIED, PART_ROWS, PaymentsJobSpec, QueryLimits, Workload};
 
-use crate::faults::FaultSchedule;
-use crate::harness::{DemoHarness, start_parties};
-use crate::watch::follow;
+use crate::harness::DemoHarness;
+use crate::staged::{DemoParty, DemoTruth, StagedDemo};
 
 /// The network's name.
 const NETWORK: &str = "network";
@@ -41,12 +31,6 @@ const LOST_BANK_SECONDS: f64 = 10.0;
 
 /// How long a bank may take in every other run. It suffices on a slow and busy machine.
 const BANK_SECONDS: f64 = 180.0;
-
-/// After this long without any progress the demo gives up: the authority checks all proofs at one go.
-const STALL: Duration = Duration::from_secs(240);
-
-/// How long parties may take to end after their job.
-const LEAVE: Duration = Duration::from_secs(60);
 
 /// What the demo does.
 #[derive(Clone, Debug)]
@@ -76,36 +60,8 @@ impl PaymentsOptions {
     }
 }
 
-/// A party and its folder in the output folder.
-#[derive(Clone, Debug)]
-pub(super) struct DemoParty {
-    name: Name,
-    folder: PathBuf,
-}
-
-impl DemoParty {
-    fn data(&self) -> PathBuf {
-        self.folder.join("data.csv")
-    }
-
-    fn replay(&self) -> PathBuf {
-        self.folder.join("replay.json")
-    }
-
-    fn scores(&self) -> PathBuf {
-        self.folder.join("scores.csv")
-    }
-}
-
-/// Runs the demo.
-///
-/// # Errors
-/// When anything that the demo promises did not hold, with what to do next.
-pub async fn run(options: &PaymentsOptions) -> anyhow::Result<()> {
-    until_stopped(run_to_the_end(options)).await
-}
-
-async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
+/// Generates the parties' files, and plans the job.
+pub(crate) fn stage(options: &PaymentsOptions) -> anyhow::Result<StagedDemo> {
     let floor = K_MIN + COLLUDERS;
     ensure!(
         options.banks >= floor,
@@ -113,15 +69,10 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
          colluder"
     );
     let harness = DemoHarness::new(&options.out, options.json.as_deref(), options.keep)?;
-    let out = harness.out.clone();
     let PaymentsOptions { banks, rows, seed, .. } = *options;
     let generated = PaymentsSpec { rows, banks, seed, anomaly_rate: ANOMALY_RATE };
-    let members = write(&generated, &out)?;
+    let mut members = write(&generated, &harness.out)?;
     let spec = spec(options, &members);
-    let figures = tokio::task::spawn_blocking({
-        let members = members.clone();
-        move || PaymentsFigures::new(&members, seed)
-    });
     println!(
         "{rows} generated payments, {} % of them anomalous; the network trains {} trees of depth {} on \
          the first 21 days with the flags of {banks} banks, and scores at most {SCORED} later payments",
@@ -132,39 +83,27 @@ async fn run_to_the_end(options: &PaymentsOptions) -> anyhow::Result<()> {
 
     let job = job_spec(options, &spec);
     harness.write_job_file(&job)?;
-    let (mut fleet, followed) = harness.create_job(&out, &job).await?;
-    add_parties(&mut fleet, &members, followed.id())?;
-
-    let mut faults = FaultSchedule::default();
-    if options.faults {
-        faults = FaultSchedule::payments(options.lost_bank());
-    }
-    start_parties(&mut fleet, &faults, &followed).await?;
-    let mut course = PaymentsProgress::new(followed);
-    follow(&mut fleet, &mut faults, &mut course, STALL).await?;
-    fleet.end(LEAVE).await?;
-    let state = fleet.states().first().copied().flatten();
-    let state = state.context("the network reported no result")?;
-    let handled = course.handled(&fleet);
-    drop(fleet);
-
-    let figures = figures.await.context("the simulation was interrupted")??;
-    let mut outcome =
-        PaymentsDemoOutcome::new(options, &spec, &members, (course, handled), figures, state)?;
-    outcome.repeat_in_the_clear(&harness.program, &out).await?;
-    outcome.write(&out, harness.elapsed())?;
-    harness.finish(|out| outcome.judge(out))
+    members[0].ask_for_scores();
+    members[0].ask_for_replay();
+    members[0].flags.push(format!("--score-rows={SCORED}").into());
+    let faults = match options.faults {
+        true => FaultSchedule::payments(options.lost_bank()),
+        false => FaultSchedule::default(),
+    };
+    let truth = DemoTruth::Payments {
+        lost_bank: options.lost_bank().map(|bank| members[bank].name.clone()),
+    };
+    Ok(StagedDemo { harness, job, parties: members, faults, truth, json: options.json.clone() })
 }
 
 /// Generates the payments and gives each party its own table; the network's first.
 fn write(spec: &PaymentsSpec, out: &Path) -> anyhow::Result<Vec<DemoParty>> {
     let folder = out.join("generated");
     let written = generate::write(spec, &folder)?;
-    let mut members = vec![DemoParty { name: Name::new(NETWORK)?, folder: out.join(NETWORK) }];
+    let mut members = vec![DemoParty::new(Name::new(NETWORK)?, out)];
     let source = generate::SyntheticPayments::new(*spec)?;
     for (bank, _) in source.banks() {
-        let name = bank_name(&bank)?;
-        members.push(DemoParty { folder: out.join(name.as_str()), name });
+        members.push(DemoParty::new(bank_name(&bank)?, out));
     }
     for (member, table) in
         members.iter().zip([&written.network].into_iter().chain(&written.bank_tables))
@@ -218,18 +157,4 @@ fn job_spec(options: &PaymentsOptions, spec: &PaymentsJobSpec) -> JobSpec {
         round_timeout_seconds: if loses_bank { LOST_BANK_SECONDS } else { BANK_SECONDS },
         ..JobSpec::of_workload(&title, options.banks + 1, Workload::Payments(spec.clone()))
     }
-}
-
-/// Adds every party with its own file.
-fn add_parties(fleet: &mut Fleet, members: &[DemoParty], job: Hex32) -> anyhow::Result<()> {
-    for (number, member) in members.iter().enumerate() {
-        let mut extra: Vec<OsString> = Vec::new();
-        if number == 0 {
-            extra.extend(["--insecure-replay".into(), member.replay().into()]);
-            extra.extend(["--scores".into(), member.scores().into()]);
-            extra.extend(["--score-rows".into(), SCORED.to_string().into()]);
-        }
-        fleet.add_bank(member.name.as_str(), &member.data(), job, &extra)?;
-    }
-    Ok(())
 }
