@@ -10,7 +10,6 @@ use quorate_demo::staged::{DemoParty, DemoTruth, KnownColumns, ResultHashes, Sta
 use quorate_launcher::job::AggregatorClient;
 use quorate_launcher::supervisor::until_stopped;
 use quorate_models::payments::record::read_payments;
-use quorate_protocols::fedv;
 use quorate_protocols::wire::Name;
 use quorate_runtime::service::Service;
 use quorate_service::say;
@@ -109,7 +108,7 @@ fn to_bank(party: &DemoParty) -> Bank {
     }
 }
 
-/// Returns the scores of the rows whose labels were hidden. Fails unless a linear job has aligned the rows of a plain join.
+/// Returns the scores of the rows whose labels were hidden. Fails unless the job has aligned the rows of a plain join.
 async fn pair_column_scores(
     job: &LocalJob,
     banks: &[Bank],
@@ -119,10 +118,8 @@ async fn pair_column_scores(
     let KnownColumns { tables, seen, hidden } = known;
     let aligned = holder.people.map_or(0, |[common, _]| common as usize);
     let joined = seen.len() + hidden.len();
-    // Trees also use a person whom the label holder lists twice.
-    let has_trees = fedv::spec(job.followed.manifest())?.trees().is_some();
     ensure!(
-        has_trees || aligned == joined,
+        aligned == joined,
         "{aligned} rows were aligned, but a join of the files gives {joined}"
     );
     let model = JoinedModel::new(read_parts(job, banks).await?, Vec::new(), &tables[0], seen)?;

@@ -224,7 +224,8 @@ impl PartyFiles {
                 .with_context(|| format!("cannot create {}", party.folder.display()))?;
             let mut rng =
                 ChaCha20Rng::seed_from_u64(seed.wrapping_mul(1 << 16).wrapping_add(number));
-            let rows = own_rows(table.rows(), &mut rng);
+            // A job keeps one of the rows that the label holder repeats, which a plain join would drop.
+            let rows = own_rows(table.rows(), number > 0, &mut rng);
             let mut columns = Vec::with_capacity(block.columns.len() + 1);
             for column in &block.columns {
                 columns.push(table.position(&column.name)?);
@@ -275,15 +276,15 @@ impl PartyFiles {
     }
 }
 
-/// The rows of one party in its own order: a few are missing, a few are there twice.
-fn own_rows(all: usize, rng: &mut ChaCha20Rng) -> Vec<usize> {
+/// The rows of one party in its own order: a few are missing, and if it `repeats`, a few are there twice.
+fn own_rows(all: usize, repeats: bool, rng: &mut ChaCha20Rng) -> Vec<usize> {
     let mut rows = Vec::with_capacity(all + all / 100);
     for row in 0..all {
         if rng.next_u32().is_multiple_of(LACKS_ONE_OF) {
             continue;
         }
         rows.push(row);
-        if rng.next_u32().is_multiple_of(TWICE_ONE_OF) {
+        if rng.next_u32().is_multiple_of(TWICE_ONE_OF) && repeats {
             rows.push(row);
         }
     }
@@ -357,6 +358,22 @@ mod tests {
         assert!(error("re01;im02;nothing").contains("the features are re01, im01"));
         assert!(error("re01;im02;").contains("party-2 has no column"));
         assert!(error("re01;im02;good").contains("matches no unassigned feature"));
+    }
+
+    #[test]
+    fn only_the_label_holder_lists_nobody_twice() {
+        let folder = tempfile::tempdir().unwrap();
+        let source = LearningSource::read("landsat", None, &[]).unwrap();
+        let blocks = Cut::Known.blocks(&source, 2).unwrap();
+        let files = PartyFiles::write(&source, &blocks, 0, 1, folder.path()).unwrap();
+        let repeats = |table: &Table| {
+            BTreeSet::from_iter((0..table.rows()).map(|row| table.text(row, 0))).len()
+                < table.rows()
+        };
+        assert_eq!(
+            Vec::from_iter(files.known.tables.iter().map(repeats)),
+            [false, true, true, true]
+        );
     }
 
     #[test]
