@@ -14,7 +14,6 @@ use quorate_client::internal::{JobInput, LabelJob, OwnerRules, PartySettings, lo
 use quorate_client::party::{DataSource, PartyData, PaymentsPart};
 use quorate_client::schema_file::SchemaDocument;
 use quorate_client::store::StoreOptions;
-use quorate_client::table::TableOrigin;
 use quorate_client::{Party, PartyConfig, PartyEvent};
 use quorate_protocols::wire::Name;
 use serde_json::json;
