@@ -41,7 +41,7 @@ pub struct Mean {
     pub rows: u64,
 }
 
-/// A job of sums or means whose vectors come from calls: see [`Party::rounds`].
+/// A job of sums or means whose vectors come from calls: see [`Party::rounds`](crate::Party::rounds).
 pub struct Rounds {
     peers: Arc<Peers>,
     manifest: Arc<Manifest>,
@@ -203,7 +203,7 @@ impl Rounds {
     /// # Errors
     /// [`PartyError::Config`] for another number of values, and for values that are no whole numbers: nothing was sent, and other
     /// values may follow. [`PartyError::VoidSum`] for values beyond the limits of the job. [`PartyError::Ended`] when the job is
-    /// over, otherwise as [`Party::run`].
+    /// over, otherwise as [`Party::run`](crate::Party::run).
     ///
     /// # Security
     /// Values beyond the limits make the sum [void](crate::trainer::LocalTraining) and end the job. If this party only stayed
@@ -246,7 +246,7 @@ impl Rounds {
     /// Waits until the job has ended here, and erases what it needs no more.
     ///
     /// # Errors
-    /// As [`Party::run`].
+    /// As [`Party::run`](crate::Party::run).
     pub async fn finish(mut self) -> Result<Finished, PartyError> {
         self.end().await
     }

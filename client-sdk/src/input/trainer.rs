@@ -23,9 +23,9 @@ pub use super::vector_file::VectorFileTrainer;
 /// model may.
 ///
 /// # Security
-/// Numbers that do not fit an exact job of vectors, and [`Unfit`] ones, void the sum: this party's
+/// Numbers that do not fit an exact job of vectors, and [`Unfit`](crate::values::Unfit) ones, void the sum: this party's
 /// contribution is random, the round opens to nothing, and nobody learns whose numbers were beyond
-/// the limit. Return [`Unfit`], which names the numbers: the party then refuses to give them a
+/// the limit. Return `Unfit`, which names the numbers: the party then refuses to give them a
 /// second time, as it does with numbers that fit. Any other error ends the run, which the other
 /// parties see.
 pub trait LocalTraining: Send {

@@ -163,7 +163,7 @@ impl Party {
         self.policy.edit_rules(|rules| rules.seen_alone = agreed);
     }
 
-    /// Sets whether this party leaves a job with [`Code::LogUnseen`](quorate_protocols::rejection::Code::LogUnseen) if a quorum
+    /// Sets whether this party leaves a job with [`Code::LogUnseen`] if a quorum
     /// of the parties does not cosign the services' logs.
     ///
     /// By default the party only warns about a missing proof. It always leaves if a log contradicts itself.
@@ -668,7 +668,7 @@ impl Party {
         Ok(load_package(&self.peers, &job.into()).await?.manifest)
     }
 
-    /// Returns the manifests of several jobs, with one request for up to [`MAX_OFFERS`] jobs.
+    /// Returns the manifests of several jobs, with one request for up to [`MAX_OFFERS`](crate::api::MAX_OFFERS) jobs.
     ///
     /// A job is missing if it is unknown, not approved or not for this party; [`Party::manifest`] returns the reason.
     ///

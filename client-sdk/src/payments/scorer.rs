@@ -40,7 +40,7 @@ const CHECKED_PAYMENTS: usize = 100;
 /// Longer timeouts count as this one, which the clock can add.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(86_400);
 
-/// Scores payments with the banks as they arrive: see [`Party::scorer`]. Several tasks may call it at once.
+/// Scores payments with the banks as they arrive: see [`Party::scorer`](crate::Party::scorer). Several tasks may call it at once.
 #[non_exhaustive]
 pub struct PaymentScorer {
     peers: Arc<Peers>,

@@ -21,15 +21,15 @@ use crate::store::Store;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct OwnerRules {
-    /// As [`PartyConfig::minima`].
+    /// As [`PartyConfig::minima`](crate::PartyConfig::minima).
     pub minima: AcceptanceMinimums,
-    /// As [`PartyConfig::data_set`].
+    /// As [`PartyConfig::data_set`](crate::PartyConfig::data_set).
     pub data_set: Option<Name>,
-    /// As [`PartyConfig::allow_repeated_plaintexts`].
+    /// As [`PartyConfig::allow_repeated_plaintexts`](crate::PartyConfig::allow_repeated_plaintexts).
     pub allow_reuse: bool,
-    /// As [`Party::set_seen_alone`].
+    /// As [`Party::set_seen_alone`](crate::Party::set_seen_alone).
     pub seen_alone: bool,
-    /// As [`Party::require_cosigned`].
+    /// As [`Party::require_cosigned`](crate::Party::require_cosigned).
     pub require_cosigned: bool,
     /// Whether the party takes jobs that its owner has not named.
     pub auto_join: bool,
