@@ -55,8 +55,7 @@ impl DemoHarness {
         };
         let aggregator = AggregatorClient::from(fleet.reach_aggregator()?);
         let followed = aggregator.follow(aggregator.create(spec).await?).await?;
-        let observer = fleet.observe(&fleet.aggregator)?;
-        Ok((fleet, followed.observing(observer)))
+        Ok((fleet, followed))
     }
 
     /// Removes the stores unless the user keeps them, and then checks the results with `judge`.

@@ -5,7 +5,6 @@ use std::io::Write as _;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use quorate_client::api::Hex32;
@@ -261,25 +260,6 @@ impl Fleet {
             ends.rfind(|end| end.event == "finished").map(|end| end.state)
         };
         self.banks.iter().map(state).collect()
-    }
-
-    /// Waits until every bank ended, by itself and well.
-    ///
-    /// # Errors
-    /// When one failed, or works on after `patience`.
-    pub async fn end(&mut self, patience: Duration) -> anyhow::Result<()> {
-        let give_up = Instant::now() + patience;
-        loop {
-            self.check()?;
-            let working = self.banks.iter().find(|bank| bank.pid().is_some());
-            match working {
-                None => return Ok(()),
-                Some(bank) if Instant::now() > give_up => {
-                    bail!("{} did not exit in time\n{}", bank.name(), bank.log_tail())
-                }
-                Some(_) => tokio::time::sleep(Duration::from_millis(20)).await,
-            }
-        }
     }
 
     /// Refuses to go on after a process that failed by itself.

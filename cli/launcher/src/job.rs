@@ -10,7 +10,6 @@ use quorate_client::api::{
 };
 use quorate_client::blob::{Blob, BlobInfo};
 use quorate_client::service::Service;
-use quorate_client::store::AuditEntry;
 use quorate_client::transport::CallError;
 use quorate_crypto::keys::VerifyKey;
 use quorate_crypto::merkle::leaf_hash;
@@ -54,7 +53,6 @@ pub struct WatchedRound {
 #[derive(Clone, Debug)]
 pub struct Followed {
     aggregator: AggregatorClient,
-    observer: Option<Service>,
     key: VerifyKey,
     job: Hex32,
     manifest: Manifest,
@@ -131,16 +129,7 @@ impl AggregatorClient {
         let state = ModelState::of_job(&manifest);
         let key = info.verify.into();
         let aggregator = self.clone();
-        Ok(Followed {
-            aggregator,
-            observer: None,
-            key,
-            job,
-            manifest,
-            state,
-            opened: 0,
-            open: None,
-        })
+        Ok(Followed { aggregator, key, job, manifest, state, opened: 0, open: None })
     }
 
     /// What was spent on each data set, where the service at this address is an authority.
@@ -199,21 +188,6 @@ impl Followed {
     /// As [`Followed::status`].
     pub async fn report(&self) -> anyhow::Result<Vec<RoundReport>> {
         self.json("/report").await
-    }
-
-    /// Up to a page of the aggregator's facts about the job, those after number `after`.
-    ///
-    /// # Errors
-    /// As [`Followed::status`].
-    pub async fn facts(&self, after: u64) -> anyhow::Result<Vec<AuditEntry>> {
-        let path = format!("/v1/facts?after={after}&job={}", self.job);
-        Ok(self.observer.as_ref().unwrap_or(&self.aggregator.service).json(&path).await?)
-    }
-
-    /// Reads the facts through `observer`, because a creator's token does not reach them.
-    #[must_use]
-    pub fn observing(self, observer: Service) -> Self {
-        Self { observer: Some(observer), ..self }
     }
 
     /// The rounds opened since the last call, each checked against its signed record.

@@ -101,12 +101,6 @@ impl ServiceProcess {
         self.listen.with_context(|| format!("{} is not listening", self.name))
     }
 
-    /// Where it listens, if it does.
-    #[must_use]
-    pub const fn address_known(&self) -> Option<SocketAddr> {
-        self.listen
-    }
-
     /// Its base URL.
     ///
     /// # Errors
