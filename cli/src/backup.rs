@@ -80,16 +80,22 @@ pub(super) async fn run(args: BackupArgs) -> anyhow::Result<()> {
         ServiceKind::Aggregator => serde_json::Value::Null,
     };
     let asked = serde_json::to_vec(&NewBackup { recipients: args.recipients })?;
-    // The authority records every backup that it sends, which ends the alert. So an unwritable folder must fail first.
-    let new = StagedFile::beside(&out, OWNER_ONLY)
-        .with_context(|| format!("cannot write {}", out.display()));
-    let new = new.context("the folder for the backup must exist and be writable")?;
-    let backup = service.post_bytes("/v1/backup", asked, MAX_BYTES).await?;
-    new.commit(&backup).with_context(|| format!("cannot write {}", out.display()))?;
     let folder = out.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let describe_failure = || format!("cannot write {}", out.display());
+    // The authority records every backup that it sends, which ends the alert. So an unwritable or full folder must fail first.
+    let probed = tempfile::tempfile_in(folder).and_then(|mut probe| {
+        probe.write_all(b"\n")?;
+        probe.sync_all()
+    });
+    probed
+        .with_context(describe_failure)
+        .context("the folder for the backup must exist and be writable")?;
+    let new = StagedFile::beside(&out, OWNER_ONLY).with_context(describe_failure)?;
+    let backup = service.post_bytes("/v1/backup", asked, MAX_BYTES).await?;
+    new.commit(&backup).with_context(describe_failure)?;
     // A drop folder may allow writing only.
     if let Ok(folder) = std::fs::File::open(folder) {
-        folder.sync_all().with_context(|| format!("cannot write {}", out.display()))?;
+        folder.sync_all().with_context(describe_failure)?;
     }
     say!("{}: {} bytes", out.display(), backup.len());
     if let Some(key) = about["verify"].as_str() {

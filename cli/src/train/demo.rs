@@ -155,7 +155,9 @@ fn pair_payment_scores(
 fn judge(out: &Path, hashes: Option<ResultHashes>, gains: &Gains) -> anyhow::Result<()> {
     say!("report: {}", out.join("report.html").display());
     let Some(ResultHashes { encrypted, plain }) = hashes else {
-        let loss = gains.all.map_or(0.0, |gain| gain.compared[0] - gain.compared[1]);
+        let gain = gains.all.context("the trees cannot be checked without held-out rows of each class; choose another --fold")?;
+        let [alone, joint] = gain.compared;
+        let loss = alone - joint;
         ensure!(
             loss <= TOLERANCE,
             "the joint model's average precision is {loss:.3} below the label holder's own; try a larger --label-epsilon"
